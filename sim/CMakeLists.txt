@@ -46,7 +46,7 @@ quorate_shell(sim_machines
     node/sim_node_effects.cc node/sim_node_files.cc node/sim_node_frames.cc node/stack_machine.cc node/store_disk.cc
     node/store_host.cc
     cluster/administrator.cc cluster/arbiter.cc cluster/fault_injector.cc cluster/quorum_device.cc
-    cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc cluster/sleepers.cc
+    cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc cluster/sleepers.cc cluster/images.cc cluster/plan_check.cc
     node/config_host.cc node/config_text.cc node/tree_config.cc workload/pmxcfs_program.cc workload/ha_service.cc
     DEPENDS sim_model cfs_config reconfig_change reconfig_rejoin totem_config totem_doors votequorum_doors totem_seal)
 sim_hide(sim_machines checkers ${runner_folders})
@@ -60,7 +60,7 @@ quorate_shell(sim_checkers
     checkers/path_health.cc checkers/property_names.cc checkers/quorum.cc checkers/quorum_coverage.cc
     checkers/rotation.cc checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
     checkers/virtual_synchrony.cc checkers/config_convergence.cc
-    checkers/lease.cc
+    checkers/lease.cc checkers/config_reloads.cc checkers/config_installs.cc checkers/booting_keepers.cc
     ${property_rows_source}
     DEPENDS sim_model)
 sim_hide(sim_checkers ${machine_folders} ${runner_folders})

@@ -3,9 +3,12 @@
 
 #include "sim/checkers/backlog_content.h"
 #include "sim/checkers/backlog_timing.h"
+#include "sim/checkers/booting_keepers.h"
 #include "sim/checkers/client_quorum.h"
 #include "sim/checkers/components.h"
 #include "sim/checkers/config_convergence.h"
+#include "sim/checkers/config_installs.h"
+#include "sim/checkers/config_reloads.h"
 #include "sim/checkers/configurations.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/exchange.h"
@@ -71,6 +74,15 @@ inline void add_safety_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
     recorder.add_checker<FileAuthority>(recorder.files());
     recorder.add_checker<FileTransfer>(recorder.files());
+}
+
+inline void add_config_checkers(Recorder& recorder, const Options& options) {
+    recorder.add_checker<ConfigConvergence>(options);
+    recorder.add_checker<ConfigReloads>(options);
+    recorder.add_checker<ConfigInstalls>(recorder.files(), options.nodes);
+    if (options.files.on) {
+        recorder.add_checker<BootingKeepers>(options.nodes);
+    }
 }
 
 // Those that see only what users see.
@@ -148,7 +160,7 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<ClientQuorum>(options.nodes);
     recorder.add_checker<Gauges>();
     if (runs_config(options)) {
-        recorder.add_checker<ConfigConvergence>(options);
+        add_config_checkers(recorder, options);
     }
     if (runs_status(options.profile)) {
         recorder.add_checker<StatusValues>(options.nodes);

@@ -14,6 +14,7 @@ void ConfigConvergence::on(const Failed& event) {
 
 void ConfigConvergence::on(const ConfigLoaded& event) {
     nodes_[event.where.node].version = event.config.version;
+    restored_ |= event.restored ? mask_of(event.where.node) : 0;
     nodes_[event.where.node].file = nodes_[event.where.node].last_file =
         combine(event.config.identity(), event.config.edit);
     if (std::exchange(nodes_[event.where.node].listed, event.config.listed) !=
@@ -76,6 +77,8 @@ void ConfigConvergence::on(const QuorumInput& event) {
         healed_ = true;
         applies("K3", excuse());
         on_cause(event.where);
+    } else if (event.kind == Kind::kOverride) {
+        may_part_ = true;
     } else if (event.kind == Kind::kRivalEdit) {
         rival_ = std::max(rival_, event.value);
         rival_writers_ |= mask_of(event.where.node);
@@ -94,6 +97,25 @@ void ConfigConvergence::on(const QuorumInput& event) {
 void ConfigConvergence::on(const QuorumView& event) {
     if (!event.synchronising) {
         nodes_[event.where.node].quorate = event.quorate;
+    }
+}
+
+void ConfigConvergence::on(const FilesFailed& event) {
+    const bool replaced = event.fate == DiskFate::kCloned || event.fate == DiskFate::kLost;
+    restored_ |= replaced ? mask_of(event.where.node) : 0;
+}
+
+void ConfigConvergence::on(const FileStatus& event) {
+    const NodeMask self = mask_of(event.where.node);
+    if ((restored_ & self) != 0 && event.status->obstacle == cfs::Obstacle::kNone) {
+        restored_ &= ~self;
+        may_part_ = may_part_ || event.status->members.size() < nodes_.size();
+    }
+}
+
+void ConfigConvergence::on(const FileSideChosen& event) {
+    if (!may_part_) {
+        violate(event.where, "K3", "a choice between two histories is needed after sleeping");
     }
 }
 

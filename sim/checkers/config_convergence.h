@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sim/model/options.h"
+#include "sim/model/profile.h"
 #include "sim/trace/checker.h"
 
 namespace sim {
@@ -19,7 +20,8 @@ class ConfigConvergence : public Checker {
           nodes_(options.nodes),
           bound_(2 * formation_bound(options)),
           sends_config_(options.sends_config),
-          has_cfsd_(options.files.on) {}
+          has_cfsd_(options.files.on),
+          may_part_(!draws_sleep(options) || options.quorum.device_votes != 0) {}
 
     using Checker::on;
     void on(const Started& event) override { on_cause(event.where); }
@@ -28,6 +30,9 @@ class ConfigConvergence : public Checker {
     void on(const QuorumInput& event) override;
     void on(const QuorumView& event) override;
     void on(const Configured& event) override;
+    void on(const FilesFailed& event) override;
+    void on(const FileStatus& event) override;
+    void on(const FileSideChosen& event) override;
 
   private:
     using File = std::pair<std::uint32_t, std::uint64_t>;  // Node::version and Node::file
@@ -54,6 +59,8 @@ class ConfigConvergence : public Checker {
     Duration bound_;
     bool sends_config_;
     bool has_cfsd_;
+    NodeMask restored_ = 0;  // from an image, and they have not been writable since
+    bool may_part_;          // two sides may have written files
     // The highest version that was written without a majority; 0 once every node has moved on.
     std::uint32_t rival_ = 0;
     // Its writers that have not confirmed it. Their files may differ from others only in options.

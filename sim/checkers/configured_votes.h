@@ -20,7 +20,8 @@ class ConfiguredVotes {
           most_(options.votes),
           least_(options.votes),
           highest_total_(first_config(options).total()),
-          two_node_(options.two_node) {}
+          two_node_(options.two_node),
+          tie_breaker_(options.quorum.tie_breaker.on()) {}
 
     void on(const ConfigLoaded& event) {
         ClusterConfig& loaded = configs_[event.where.node];
@@ -28,6 +29,8 @@ class ConfiguredVotes {
             large_edits_.insert(event.config.version);
         }
         loaded = event.config;
+        const NodeMask self = mask_of(event.where.node);
+        restored_ = event.restored ? restored_ | self : restored_ & ~self;
         edited_ = edited_ || event.config.version > 1;
         highest_total_ = std::max(highest_total_, event.config.total());
         for (std::uint32_t node = 0; node < configs_.size(); ++node) {
@@ -59,11 +62,30 @@ class ConfiguredVotes {
         const auto [older, newer] = std::minmax(own.version, theirs.version);
         // Two edits of one version have missed each other.
         const auto missed = large_edits_.lower_bound(std::min(older + 1, newer));
+        const bool large = missed != large_edits_.end() && *missed <= newer;
         return ((own.rival || theirs.rival) && !own.same_votes(theirs)) ||
-               (missed != large_edits_.end() && *missed <= newer && votes_moved(own, theirs) > 1);
+               ((large || runs_restored_file(older, newer)) && votes_moved(own, theirs) > 1) ||
+               is_last_beside_removed(a, b) || is_last_beside_removed(b, a);
     }
 
   private:
+    // Such a node has taken back its part in the later edits. K9 says when it may gain quorum.
+    [[nodiscard]] bool runs_restored_file(std::uint32_t from, std::uint32_t below) const {
+        for (std::uint32_t node = 0; node < configs_.size(); ++node) {
+            if ((restored_ & mask_of(node)) != 0 && of(node).version >= from &&
+                of(node).version < below) {
+                return true;
+            }
+        }
+        return false;
+    }
+    // The only node of a file needs no quorum by the former votes. So a removed half that has
+    // started with its old file can win the tie beside it.
+    [[nodiscard]] bool is_last_beside_removed(std::uint32_t last, std::uint32_t removed) const {
+        return tie_breaker_ && of(last).listed == mask_of(last) &&
+               of(removed).version < of(last).version &&
+               2 * of(removed).votes_of(~mask_of(last)) == of(removed).total();
+    }
     [[nodiscard]] std::uint32_t votes_moved(const ClusterConfig& from,
                                             const ClusterConfig& to) const {
         std::uint32_t moved = 0;
@@ -80,7 +102,9 @@ class ConfiguredVotes {
     Votes least_;
     std::uint32_t highest_total_;
     bool two_node_;
+    bool tie_breaker_;
     bool edited_ = false;
+    NodeMask restored_ = 0;                // they run a file from an image
     std::set<std::uint32_t> large_edits_;  // the versions that moved more than one vote
 };
 

@@ -5,10 +5,11 @@
 #include <variant>
 
 #include "cfs/core/config/config_file.h"
-#include "sim/cluster/plan_check.h"
+#include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/node/config_text.h"
+#include "sim/trace/config_record.h"
 
 namespace sim {
 
@@ -16,22 +17,20 @@ namespace {
 
 namespace change = reconfig::change;
 
-// `on` runs the planner.
-void add_hosts(const SimNodes& nodes, const SimNode& on, const Options& options, PlanTruth& truth) {
-    truth.members = mask_of_ids(on.stack()->ring_services().members);
-    truth.quorate = on.stack()->votes().ballot().quorate();
-    truth.overridden = on.stack()->highest_expected() < on.stack()->config().total();
-    truth.half_suffices = options.two_node || options.quorum.tie_breaker.on();
-    for (std::uint32_t index = 0; index < nodes.size(); ++index) {
-        const SimNode& host = *nodes[index];
-        if (config_in(host.config_host()->on_disk(), options).version >= truth.from.version) {
-            truth.stored |= mask_of(index);
+void edit_nodes(const fault::EditByHand& edit, std::uint32_t on, ClusterConfig& config) {
+    using Edit = fault::EditByHand::Edit;
+    for (std::uint32_t node = 0; node < kNodesMax; ++node) {
+        const bool named = (edit.of & mask_of(node)) != 0;
+        if (edit.edit == Edit::kVote && named) {
+            config.votes.give(node, config.votes.of(node) + 1);
+        } else if (edit.edit == Edit::kListing && named && node != on) {
+            config.listed ^= mask_of(node);
+        } else if (edit.edit == Edit::kOwnVotes && (config.keepers & mask_of(node)) != 0) {
+            config.votes.give(node, config.own_votes.of(node));
         }
-        if (host.alive() && host.configuration() && on.configuration() &&
-            host.configuration()->ring == on.configuration()->ring &&
-            host.stack()->config().version < truth.to.version) {
-            truth.outdated |= mask_of(index) & truth.members & truth.to.listed;
-        }
+    }
+    if (edit.edit == Edit::kOwnVotes) {
+        config.asleep = config.keepers = 0;
     }
 }
 
@@ -141,22 +140,70 @@ change::Observation ConfigEditor::observe(std::uint32_t index) const {
     return seen;
 }
 
+PlanTruth ConfigEditor::truth(std::uint32_t index, const ClusterConfig& from,
+                              const ClusterConfig& to) const {
+    const SimNode& on = node(index);
+    PlanTruth truth{.from = from, .to = to};
+    truth.members = mask_of_ids(on.stack()->ring_services().members);
+    truth.quorate = on.stack()->votes().ballot().quorate();
+    truth.overridden = on.stack()->highest_expected() < on.stack()->config().total();
+    truth.half_suffices = world_.options.two_node || world_.options.quorum.tie_breaker.on();
+    if (on.files() != nullptr) {
+        const cfs::Replica* const replica = on.files()->replica();
+        const cfs::Status status = replica != nullptr ? replica->status() : cfs::Status{};
+        truth.behind = truth.members & ~mask_of_ids(status.synced);
+        truth.epoch_open = !status.override_epoch && status.epoch_votes == from.node_votes();
+    }
+    for (std::uint32_t other = 0; other < nodes_->size(); ++other) {
+        const SimNode& host = node(other);
+        truth.stored |= host.config_host()->synced_version() >= from.version ? mask_of(other) : 0;
+        if (host.alive() && host.configuration() && on.configuration() &&
+            host.configuration()->ring == on.configuration()->ring &&
+            host.stack()->config().version < to.version) {
+            truth.outdated |= mask_of(other) & truth.members & to.listed;
+        }
+    }
+    return truth;
+}
+
+bool ConfigEditor::has_any_host(std::uint32_t version) const {
+    return std::ranges::any_of(*nodes_, [version](const auto& host) {
+        return host->config_host()->synced_version() >= version;
+    });
+}
+
 void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config) {
     SimNode& writer = node(index);
     const ClusterConfig shared = config_in(shared_text(index), world_.options);
     const ClusterConfig own = config_in(writer.config_host()->on_disk(), world_.options);
+    const ClusterConfig edited = config;
     config.version = std::max(shared.version, own.version) + 1;
-    config.rival = config.rival || (overridden(index) && !config.same_votes(shared));
-    // The device may vote for the other half next, which then knows nothing of this edit.
+    // After a restore, or beside a device, another side may have a file of that version already.
+    const bool both_sides = has_any_host(config.version);
+    const bool from_image = both_sides && writer.config_host()->was_restored();
+    config.rival = config.rival || from_image || (overridden(index) && !config.same_votes(shared));
+    // The device may vote for the other half next, which then knows nothing of this edit. There, a
+    // sleeper does not wake.
     const bool device_half =
-        shared.device_votes != 0 && writer.configuration() &&
+        (both_sides || !draws_sleep(world_.options)) && shared.device_votes != 0 &&
+        writer.configuration() &&
         2 * shared.votes.of_all(writer.configuration()->members & shared.listed) ==
             shared.node_votes();
-    if (overridden(index) || device_half) {
+    // The removed half of two nodes wins the tie, if it starts before this file is loaded.
+    const bool without_decider = config.listed == mask_of(index) &&
+                                 breaks_ties(world_.options, shared) &&
+                                 tie_break_node(world_.options, shared) != index;
+    if (overridden(index) || device_half || from_image || without_decider) {
         world_.recorder.publish(QuorumInput{
             {now, index, writer.life()}, QuorumInput::Kind::kRivalEdit, config.version});
     }
-    const std::string text = config_text(config, ++written_);
+    config.edit = ++written_;
+    const std::string text = config_text(config, config.edit);
+    world_.recorder.tell_checkers(ConfigStep{{now, index, writer.life()},
+                                             ConfigStep::Kind::kWritten,
+                                             config,
+                                             edited,
+                                             overridden(index)});
     world_.recorder.log(now, "The administrator writes corosync.conf version " +
                                  std::to_string(config.version) + " on node " +
                                  std::to_string(index + 1) + ": nodes " +
@@ -189,16 +236,8 @@ void ConfigEditor::edit_by_hand(Instant now, const fault::EditByHand& edit, std:
         return;
     }
     ClusterConfig config = config_in(shared_text(index), world_.options);
-    for (std::uint32_t other = 0; other < world_.options.nodes; ++other) {
-        if ((edit.of & mask_of(other)) == 0) {
-            continue;
-        }
-        if (edit.edit == fault::EditByHand::Edit::kVote) {
-            config.votes.give(other, config.votes.of(other) + 1);
-        } else if (edit.edit == fault::EditByHand::Edit::kListing && other != index) {
-            config.listed ^= mask_of(other);
-        }
-    }
+    edit_nodes(edit, index, config);
+    config.listed &= all_nodes(world_.options.nodes);
     if (config.node_votes() != 0) {
         write(now, index, config);
     }
@@ -243,13 +282,13 @@ bool ConfigEditor::start(Instant now, const Edit& edit) {
     return false;
 }
 
-void ConfigEditor::judge(Instant now, const Run& run, const change::Action& action) const {
+void ConfigEditor::judge(Instant now, Run& run, const change::Action& action) const {
     if (std::holds_alternative<change::Wait>(action) || !world_.recorder.findings().applies("K5")) {
         return;
     }
-    PlanTruth truth{.from = run.origin, .to = run.target};
-    add_hosts(*nodes_, node(run.on), world_.options, truth);
-    if (const char* const wrong = wrong_decision(action, truth)) {
+    PlanTruth now_true = truth(run.on, run.origin, run.target);
+    now_true.was_overridden = run.overridden = run.overridden || now_true.overridden;
+    if (const char* const wrong = wrong_decision(action, now_true)) {
         world_.recorder.report({"planner", "K5", wrong, {now, run.on, run.life}});
     }
 }

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "reconfig/change/change.h"
+#include "sim/cluster/plan_check.h"
 #include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
 
@@ -41,6 +42,9 @@ class ConfigEditor {
     // The cluster's file, as that node has it.
     [[nodiscard]] std::string shared_text(std::uint32_t index) const;
     [[nodiscard]] reconfig::change::Observation observe(std::uint32_t index) const;
+    // What is really so, when that node plans the step from `from` to `to`.
+    [[nodiscard]] PlanTruth truth(std::uint32_t index, const ClusterConfig& from,
+                                  const ClusterConfig& to) const;
     // Gives `config` the next version.
     void write(Instant now, std::uint32_t index, ClusterConfig& config);
     // Nodes that are in no cluster.
@@ -59,12 +63,15 @@ class ConfigEditor {
         ClusterConfig origin;
         ClusterConfig target;
         bool writing = false;
+        bool overridden = false;  // at any of its steps
     };
 
     [[nodiscard]] SimNode& node(std::uint32_t index) const { return *(*nodes_)[index]; }
     [[nodiscard]] bool overridden(std::uint32_t index) const;
+    // Whether any host has synced a file with at least that version.
+    [[nodiscard]] bool has_any_host(std::uint32_t version) const;
     void edit_by_hand(Instant now, const fault::EditByHand& edit, std::uint32_t index);
-    void judge(Instant now, const Run& run, const reconfig::change::Action& action) const;
+    void judge(Instant now, Run& run, const reconfig::change::Action& action) const;
     // Both return true when the edit is over.
     [[nodiscard]] bool start(Instant now, const Edit& edit);
     [[nodiscard]] bool proceed(Instant now, const Edit& edit, Run& run);

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <tuple>
 
 #include "sim/model/random.h"
+#include "sim/node/config_text.h"
+#include "sim/trace/config_record.h"
 
 namespace sim {
 
@@ -103,10 +106,27 @@ void ConfigRepair::run(Instant now, const Remedy& remedy) {
         editor_->apply_host_file(now, on);
     } else if (remedy.action == Remedy::Action::kLeave) {
         editor_->leave(now, on);
-    } else if (node(on).config_host()->store(
-                   node(totem::raw(remedy.from) - 1).config_host()->on_disk())) {
-        node(on).leave(now);
-        node(on).boot(now);
+    } else {
+        copy_file(now, remedy);
+    }
+}
+
+void ConfigRepair::copy_file(Instant now, const Remedy& remedy) {
+    const std::uint32_t index = totem::raw(remedy.on) - 1;
+    SimNode& on = node(index);
+    const std::string& text = node(totem::raw(remedy.from) - 1).config_host()->on_disk();
+    world_.recorder.tell_checkers(
+        ConfigStep{.where = {now, index, on.life()},
+                   .kind = ConfigStep::Kind::kCopied,
+                   .file = config_in(text, world_.options),
+                   .before = config_in(on.config_host()->on_disk(), world_.options),
+                   .drops_files = remedy.drops_files});
+    if (on.config_host()->store(text)) {
+        on.leave(now);
+        if (remedy.drops_files && on.files() != nullptr) {
+            on.crash_client(now, kCfsd, DiskFate::kLost, on);
+        }
+        on.boot(now);
     }
 }
 

@@ -38,6 +38,7 @@ class ConfigRepair {
     void complete_cluster(Instant now, std::uint32_t reference);
     [[nodiscard]] bool run_command(Instant now, std::uint32_t index);
     void run(Instant now, const reconfig::rejoin::Remedy& remedy);
+    void copy_file(Instant now, const reconfig::rejoin::Remedy& remedy);
 
     Surroundings world_;
     const SimNodes* nodes_;

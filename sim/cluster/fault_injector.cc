@@ -148,6 +148,19 @@ struct FaultInjector::NodeEffects {
         }
     }
 
+    void delay_syncs(bool delay) const {
+        if (node.config_host() != nullptr) {
+            node.config_host()->delay_syncs(now, delay);
+        }
+    }
+    void begin(const fault::UnsyncedConfig& /*delay*/) const { delay_syncs(true); }
+    void end(const fault::UnsyncedConfig& /*delay*/) const { delay_syncs(false); }
+
+    void begin(const fault::Restore& /*restore*/) const { injector.images_.take(node); }
+    void end(const fault::Restore& restore) const {
+        injector.images_.restore(now, node, restore.part);
+    }
+
     void begin(const fault::Foreign& /*foreign*/) const {
         if (node.files() != nullptr) {
             node.start_client(now, kForeigner);

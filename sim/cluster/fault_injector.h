@@ -9,6 +9,7 @@
 
 #include "sim/cluster/administrator.h"
 #include "sim/cluster/config_repair.h"
+#include "sim/cluster/images.h"
 #include "sim/cluster/quorum_device.h"
 #include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
@@ -64,6 +65,7 @@ class FaultInjector {
     Sleepers sleepers_;
     ConfigRepair repair_;
     QuorumDevice device_;
+    Images images_;
     Instant now_{};
     bool torn_ = false;   // the graph is not transitive
     bool stable_ = true;  // as GraphChanged has it

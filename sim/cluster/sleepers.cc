@@ -130,7 +130,10 @@ void Sleepers::run(Instant now, const Command& command) {
         holder_.reset();
     }
     if (std::holds_alternative<change::Done>(action) && command.sleeper) {
-        switch_off(now, *command.sleeper, file);
+        judge(
+            now, *command.sleeper,
+            wrong_sleep_result(editor_->truth(command.on, file, file), mask_of(*command.sleeper)));
+        switch_off(now, *command.sleeper);
     } else if (std::holds_alternative<change::Done>(action)) {
         waking_ &= ~self;
     }
@@ -140,21 +143,14 @@ void Sleepers::write(Instant now, const Command& command, const ClusterConfig& f
                      const change::Layout& to) {
     ClusterConfig next = from;
     next.asleep = next.keepers = 0;
-    std::uint32_t moved = 0;
-    NodeMask stored = 0;
     for (const auto& [id, entry] : to.nodes) {
         const std::uint32_t index = totem::raw(id) - 1;
-        const std::uint32_t before = from.votes.of(index);
-        moved += std::max(before, entry.votes) - std::min(before, entry.votes);
         next.votes.give(index, entry.votes);
         next.own_votes.give(index, entry.own_votes.value_or(1));
         next.keepers |= entry.own_votes ? mask_of(index) : 0;
         next.asleep |= entry.asleep ? mask_of(index) : 0;
-        const ClusterConfig own = config_in(node(index).config_host()->on_disk(), world_.options);
-        stored |= own.version >= from.version ? mask_of(index) : 0;
     }
-    judge(now, command.on, moved == 0 || (moved == 1 && 2 * from.votes_of(stored) > from.total()),
-          "moved several votes, or one before a majority had stored the last file");
+    judge(now, command.on, wrong_sleep_step(editor_->truth(command.on, from, next)));
     editor_->write(now, command.on, next);
     holder_ = command;
     last_write_ = now;
@@ -175,16 +171,7 @@ void Sleepers::write(Instant now, const Command& command, const ClusterConfig& f
     }
 }
 
-void Sleepers::switch_off(Instant now, std::uint32_t index, const ClusterConfig& file) {
-    NodeMask ready = 0;
-    for (std::uint32_t other = 0; other < nodes_->size(); ++other) {
-        const ClusterConfig own = config_in(node(other).config_host()->on_disk(), world_.options);
-        ready |= own.version >= file.version ? mask_of(other) & ~file.asleep : 0;
-    }
-    judge(now, index,
-          (file.asleep & mask_of(index)) != 0 &&
-              2 * (file.votes_of(ready) + file.device_votes) > file.total(),
-          "may be switched off before the awake nodes have stored their majority");
+void Sleepers::switch_off(Instant now, std::uint32_t index) {
     world_.recorder.log(now, "Node " + std::to_string(index + 1) + " is asleep, and goes off");
     if (chance(draw(world_.options.seed, Purpose::kConfig, 9, index), 600)) {
         node(index).leave(now);
@@ -196,9 +183,9 @@ void Sleepers::switch_off(Instant now, std::uint32_t index, const ClusterConfig&
     }
 }
 
-void Sleepers::judge(Instant now, std::uint32_t index, bool right, const char* what) const {
-    if (world_.recorder.findings().applies("K6") && !right) {
-        world_.recorder.report({"sleep", "K6", what, {now, index, node(index).life()}});
+void Sleepers::judge(Instant now, std::uint32_t index, const char* wrong) const {
+    if (world_.recorder.findings().applies("K6") && wrong != nullptr) {
+        world_.recorder.report({"sleep", "K6", wrong, {now, index, node(index).life()}});
     }
 }
 

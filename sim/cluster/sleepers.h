@@ -55,8 +55,8 @@ class Sleepers {
     void run(Instant now, const Command& command);
     void write(Instant now, const Command& command, const ClusterConfig& from,
                const reconfig::change::Layout& to);
-    void switch_off(Instant now, std::uint32_t index, const ClusterConfig& file);
-    void judge(Instant now, std::uint32_t index, bool right, const char* what) const;
+    void switch_off(Instant now, std::uint32_t index);
+    void judge(Instant now, std::uint32_t index, const char* wrong) const;
 
     Surroundings world_;
     const SimNodes* nodes_;

@@ -30,6 +30,8 @@ class ConfigFaults {
     void draw() {
         if (Draws(options_->seed, Purpose::kConfig, 6).chance(200)) {
             draw_plain_edits();
+        } else if (Draws(options_->seed, Purpose::kConfig, 12).chance(200)) {
+            draw_moving_votes();
         } else {
             draw_mixed_edits(has_heavy_node(*options_) ? add_edit_without_heavy_node()
                                                        : Duration{});
@@ -132,6 +134,39 @@ class ConfigFaults {
         const Duration at = add_edit_beside_unwell_node(pace_ + up_to(pace_)) + pace_;
         add(at, 2 * edit_takes_, fault::DiskFull{one_of(listed_)});
         add(at + edit_takes_ / 4, edit_takes_, fault::EditOptions{one_of(listed_)});
+    }
+
+    // Edits of votes and nodes follow each other closely, while a node is off and the others are
+    // slow to sync. So each needs the conditions of the planner, and the order of the reloads.
+    void draw_moving_votes() {
+        schedule_->clear();
+        Votes votes = options_->votes;
+        const NodeMask off = draws_.chance(600) ? one_of(listed_) : 0;
+        const Duration lasts = 2 * pace_ + 8 * edit_takes_;
+        add(2 * pace_, lasts, fault::Crash{off});
+        if (options_->files.on && draws_.chance(400)) {
+            add(3 * pace_ + up_to(4 * edit_takes_), 2 * edit_takes_,
+                draws_.chance(500) ? FaultKind{fault::ClientCrash{one_of(listed_), 2}}
+                                   : fault::SlowDisk{listed_ & ~one_of(listed_), edit_takes_});
+        }
+        for (int edit = 0; edit < 6; ++edit) {
+            const Duration at = 3 * pace_ + edit_takes_ * edit;
+            const NodeMask node = one_of(listed_);
+            const std::uint32_t index = count_of(node - 1);
+            if (draws_.chance(250)) {
+                add_planned_edit(at, 0);
+            } else {
+                votes.give(index, votes.of(index) > 1 ? votes.of(index) - 1 : votes.of(index) + 1);
+                add(at, lasts, fault::SetVotes{node, votes.of(index)});
+            }
+        }
+        const NodeMask slow = draws_.chance(500) ? listed_ : listed_ & ~one_of(listed_);
+        const Duration from = 3 * pace_ + up_to(3 * edit_takes_);
+        add(from, 3 * edit_takes_, fault::UnsyncedConfig{slow});
+        if (draws_.chance(400)) {
+            add(from + 3 * edit_takes_ - std::chrono::milliseconds{1}, up_to(pace_),
+                fault::Crash{slow, DiskFate::kPowerCut});
+        }
     }
 
     // A reload with other votes ends the override, so each edit has its own.

@@ -90,19 +90,47 @@ struct EditByHand {
         "the administrator edits corosync.conf by hand on {nodes}: {edit} of {of}";
     enum class Edit : std::uint8_t {
         kOptions,
-        kVote,     // one more
-        kListing,  // a listed node is removed, and any other added
+        kVote,      // one more
+        kListing,   // a listed node is removed, and any other added
+        kOwnVotes,  // all nodes are awake, with their own votes
     };
     NodeMask nodes = 0;
     Edit edit = Edit::kOptions;
     NodeMask of = 0;
 
     Fields fields() {
-        return {{"nodes", nodes}, {"edit", edit, "options, vote, listing"}, {"of", of}};
+        return {{"nodes", nodes}, {"edit", edit, "options, vote, listing, own-votes"}, {"of", of}};
     }
 };
 
+// A power cut meanwhile brings the old file back.
+struct UnsyncedConfig {
+    static constexpr std::string_view kName = "unsynced-config";
+    static constexpr std::string_view kSentence = "a new corosync.conf is not synced on {nodes}";
+    NodeMask nodes = 0;
+
+    Fields fields() { return {{"nodes", nodes}}; }
+};
+
 // ---- in the config profiles with files
+
+// The image is taken when the fault begins. When it ends, the machine goes down and is restored.
+struct Restore {
+    static constexpr std::string_view kName = "restore";
+    static constexpr std::string_view kSentence =
+        "an image of {nodes} is taken, and restored at the end: {part}";
+    enum class Part : std::uint8_t {
+        kWholeDisk,
+        kEtcCorosync,
+        kOntoNewDisk,  // /etc/corosync, and all else is lost
+    };
+    NodeMask nodes = 0;
+    Part part = Part::kWholeDisk;
+
+    Fields fields() {
+        return {{"nodes", nodes}, {"part", part, "whole-disk, etc-corosync, onto-new-disk"}};
+    }
+};
 
 // They boot when the fault ends.
 struct Sleep {

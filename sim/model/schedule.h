@@ -40,7 +40,8 @@ using FaultKind = std::variant<
     fault::CancelWait, fault::DeviceSlow, fault::DeviceCut, fault::DeviceCrash, fault::ArbiterCrash,
     fault::CutAtRecord, fault::LargeMessage, fault::Idle, fault::Churn,
     fault::EditOptions, fault::EditByHand, fault::SlowLine, fault::AddFiles, fault::DiskDamage,
-    fault::Trap, fault::Sleep, fault::Interrupt, fault::RunFull
+    fault::Trap, fault::Sleep, fault::Interrupt, fault::RunFull,
+    fault::UnsyncedConfig, fault::Restore
     >;
 // clang-format on
 

@@ -8,6 +8,7 @@
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/node/config_text.h"
+#include "sim/trace/config_record.h"
 
 namespace sim {
 
@@ -30,7 +31,8 @@ ConfigHost::ConfigHost(const Surroundings& world, std::uint32_t node, const Node
       node_(node),
       clock_(&clock),
       files_(&files),
-      on_disk_(config_text(first_config(world.options), 0)) {}
+      on_disk_(config_text(first_config(world.options), 0)),
+      synced_(on_disk_) {}
 
 bool ConfigHost::store(const std::string& text) {
     if (full_ || (config_in(text, world_.options).listed & mask_of(node_)) == 0) {
@@ -38,7 +40,54 @@ bool ConfigHost::store(const std::string& text) {
     }
     on_disk_ = text;
     in_memory_.reset();
+    if (!delays_syncs_) {
+        sync();
+    }
     return true;
+}
+
+bool ConfigHost::store_from_tree(Instant now, const std::string& text, bool committed) {
+    const ClusterConfig before = config_in(on_disk_, world_.options);
+    if (!store(text)) {
+        return false;
+    }
+    committed_ = committed ? text : committed_;
+    world_.recorder.tell_checkers(ConfigStep{.where = {now, node_, life_},
+                                             .kind = ConfigStep::Kind::kInstalled,
+                                             .file = config_in(text, world_.options),
+                                             .before = before,
+                                             .text = text});
+    return true;
+}
+
+void ConfigHost::sync() {
+    synced_ = on_disk_;
+    synced_version_ = config_in(synced_, world_.options).version;
+}
+
+void ConfigHost::delay_syncs(Instant now, bool delay) {
+    delays_syncs_ = delay;
+    if (!delay && synced_ != on_disk_) {
+        sync();
+        plan(now, Due::kSynced);
+    }
+}
+
+void ConfigHost::restore(const Image& image, fault::Restore::Part part) {
+    using Part = fault::Restore::Part;
+    const std::uint32_t before = synced_version_;
+    on_disk_ = image.file;
+    committed_ = image.committed;
+    sync();
+    if (synced_version_ < before) {
+        lost_version_ = std::max(lost_version_, before);
+        restored_ = image.file;
+    }
+    if (part == Part::kWholeDisk) {
+        records_ = image.records;
+    } else if (part == Part::kOntoNewDisk) {
+        records_.clear();
+    }
 }
 
 void ConfigHost::load() {
@@ -56,6 +105,9 @@ rejoin::Setup ConfigHost::setup(const ClusterConfig& config) const {
     setup.keeper = (config.keepers & mask_of(node_)) != 0;
     if (in_memory_) {
         setup.version_on_disk = config_in(on_disk_, options).version;
+    }
+    if (synced_ != on_disk_ && synced_ != running_) {
+        setup.synced_version = synced_version_;
     }
     for (std::uint32_t node = 0; node < options.nodes; ++node) {
         if ((config.listed & mask_of(node)) == 0) {
@@ -83,6 +135,7 @@ void ConfigHost::start(const Where& where, const StackMachine& machine, bool boo
         draw(world_.options.seed, Purpose::kConfig, node_, ++draws_));
     if (booted) {
         core_->on_boot();
+        world_.recorder.tell_checkers(ConfigStep{where, ConfigStep::Kind::kBooted, files_->config});
     }
     executor_ = std::make_unique<rejoin::Executor>(*core_, static_cast<Host&>(*this));
     step(where.at, {});
@@ -193,13 +246,23 @@ std::optional<HostCommand> ConfigHost::finish_install(Instant now) {
     using Outcome = rejoin::Executor::Outcome;
     const rejoin::HostFile present{on_disk_, config_in(on_disk_, world_.options).version,
                                    on_disk_ != on_disk_at_load_};
-    const bool keep = rejoin::plan_installation(present, fetched_) == rejoin::Installation::kKeep;
+    const rejoin::Installation how = rejoin::plan_installation(present, fetched_);
+    const bool keep = how == rejoin::Installation::kKeep;
+    const ClusterConfig before = config_in(on_disk_, world_.options);
     if (!keep && fetched_.text != running_) {
         world_.recorder.publish(QuorumInput{{now, node_, life_},
                                             QuorumInput::Kind::kFetched,
                                             static_cast<std::uint32_t>(fetched_.version)});
     }
     const bool stored = keep || store(fetched_.text);
+    if (stored && !keep) {
+        world_.recorder.tell_checkers(
+            ConfigStep{.where = {now, node_, life_},
+                       .kind = ConfigStep::Kind::kFetched,
+                       .file = config_in(on_disk_, world_.options),
+                       .before = before,
+                       .saved = how == rejoin::Installation::kSaveAndReplace});
+    }
     if (!executor_->on_installed(clock_->local(now), fetched_,
                                  stored ? Outcome::kStored : Outcome::kInMemory)) {
         return std::nullopt;
@@ -232,6 +295,9 @@ std::optional<HostCommand> ConfigHost::on_event(const Event& event) {
             return finish_install(event.at);
         case Due::kCommand:
             return in_turn(event.at, static_cast<HostCommand>(event.b));
+        case Due::kSynced:
+            reconfigure(event.at);
+            break;
         case Due::kStep:
             break;
     }

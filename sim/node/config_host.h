@@ -2,6 +2,7 @@
 // Reconciler of reconfig/rejoin. It exists in the config profiles only.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -9,6 +10,7 @@
 #include <string>
 
 #include "reconfig/rejoin/executor.h"
+#include "sim/model/quorum_kinds.h"
 #include "sim/node/node_clock.h"
 #include "sim/node/stack_machine.h"
 #include "sim/node/surroundings.h"
@@ -17,6 +19,13 @@ namespace sim {
 
 class ConfigHost final : private reconfig::rejoin::Executor::Host {
   public:
+    using Record = reconfig::rejoin::Executor::Record;
+    struct Image {
+        std::string file;
+        std::string committed;
+        std::map<Record, std::string> records;
+    };
+
     // `clock` and `files` must outlive it.
     ConfigHost(const Surroundings& world, std::uint32_t node, const NodeClock& clock,
                HostFiles& files);
@@ -25,8 +34,23 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
     [[nodiscard]] const std::string& on_disk() const noexcept { return on_disk_; }
     // False if the disk is full, or if totemd could not start with the file.
     [[nodiscard]] bool store(const std::string& text);
-    // By cfsd; see rejoin::Setup::committed.
-    void set_committed(const std::string& text) { committed_ = text; }
+    // The same by cfsd. For `committed`, see rejoin::Setup.
+    [[nodiscard]] bool store_from_tree(Instant now, const std::string& text, bool committed);
+    // What a power cut leaves.
+    [[nodiscard]] const std::string& synced() const noexcept { return synced_; }
+    // Of that file, or of a later one that an image has replaced.
+    [[nodiscard]] std::uint32_t synced_version() const noexcept {
+        return std::max(synced_version_, lost_version_);
+    }
+    // Files that are stored meanwhile are synced when this ends.
+    void delay_syncs(Instant now, bool delay);
+    void cut_power() { on_disk_ = synced_; }
+    [[nodiscard]] Image image() const { return {synced_, committed_, records_}; }
+    // The machine must be off.
+    void restore(const Image& image, fault::Restore::Part part);
+    // An image has replaced a later file, at any time; and the host still has the image's.
+    [[nodiscard]] bool was_restored() const noexcept { return lost_version_ != 0; }
+    [[nodiscard]] bool has_restored_file() const noexcept { return restored_ == on_disk_; }
     void set_full(bool full) noexcept { full_ = full; }
     // `pvecm leave`.
     void forget_record() { records_.clear(); }
@@ -51,9 +75,9 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
     [[nodiscard]] const reconfig::rejoin::Reconciler* core() const noexcept { return core_.get(); }
 
   private:
-    using Record = reconfig::rejoin::Executor::Record;
-    enum class Due : std::uint8_t { kStep, kInstall, kCommand };
+    enum class Due : std::uint8_t { kStep, kInstall, kCommand, kSynced };
 
+    void sync();
     [[nodiscard]] reconfig::rejoin::Setup setup(const ClusterConfig& config) const;
     // Returns `command`, unless it is a reload that is put off.
     [[nodiscard]] std::optional<HostCommand> in_turn(Instant now, HostCommand command);
@@ -78,6 +102,11 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
     std::string on_disk_;
     std::map<Record, std::string> records_;
     std::string committed_;
+    std::string synced_;
+    std::string restored_;
+    std::uint32_t synced_version_ = 1;
+    std::uint32_t lost_version_ = 0;
+    bool delays_syncs_ = false;
     bool record_lost_ = false;
     bool full_ = false;
 

@@ -109,7 +109,8 @@ void SimNode::boot(Instant now) {
     configuration_.reset();
     const std::uint64_t stored = ring_ids_.load(now);
     world_.recorder.publish(Started{where(), stored, DiskFate::kKept});
-    world_.recorder.publish(ConfigLoaded{where(), host_files_.config});
+    const bool restored = config_host_ != nullptr && config_host_->has_restored_file();
+    world_.recorder.publish(ConfigLoaded{where(), host_files_.config, false, restored});
     busy_until_ = now;
     start_clients(now);
     if (config_host_ != nullptr) {
@@ -152,6 +153,9 @@ void SimNode::fall(Instant now, DiskFate fate, const SimNode& other) {
     ring_ids_.crash(where(), fate, other.ring_ids_);
     const bool machine = fate != DiskFate::kKept && fate != DiskFate::kRestored;
     power_cuts_ += machine ? 1 : 0;
+    if (machine && config_host_ != nullptr) {
+        config_host_->cut_power();
+    }
     if (machine && files_ != nullptr) {
         const bool forgets = world_.options.files.stores_forget;
         crash_client(now, kCfsd, forgets ? fate : DiskFate::kPowerCut, other);
@@ -241,6 +245,7 @@ void SimNode::heal(Instant now) {
     heal_files(now);
     if (config_host_ != nullptr) {
         config_host_->set_full(false);
+        config_host_->delay_syncs(now, false);
     }
     for (std::uint32_t index = 0; index < clients_.size(); ++index) {
         if (starts_itself(index)) {

@@ -67,6 +67,7 @@ class SimNode {
     // A machine that is switched off does not boot until it is switched on.
     void switch_off(Instant now);
     void switch_on(Instant now);
+    [[nodiscard]] bool switched_off() const noexcept { return switched_off_; }
     void pause(Instant now);
     void resume(Instant now);
     // The whole host: its clients as well.

@@ -226,7 +226,8 @@ void SimNode::command(Instant now, HostCommand command) {
         config_host_->load();
     }
     if (reloads) {
-        world_.recorder.publish(ConfigLoaded{where(), host_files_.config, true});
+        const bool restored = config_host_ != nullptr && config_host_->has_restored_file();
+        world_.recorder.publish(ConfigLoaded{where(), host_files_.config, true, restored});
         if (config_host_ != nullptr) {
             config_host_->reconfigure(now);
         }

@@ -75,10 +75,7 @@ void TreeConfig::copy(Instant now, const std::string& text) {
     life_.copy_again_at.reset();
     if (action == Action::kFound) {
         life_.timer.on_found(now, version);
-    } else if (action == Action::kInstall && host_->store(text)) {
-        if (life_.regular) {
-            host_->set_committed(text);
-        }
+    } else if (action == Action::kInstall && host_->store_from_tree(now, text, life_.regular)) {
         const auto file = totem::config::parse(text, "corosync.conf");
         life_.timer.on_replaced(now, version, cfs::goes_on_without(file, id_of(node_)));
     } else if (action != Action::kRefuse) {

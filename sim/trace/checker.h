@@ -17,6 +17,7 @@
 
 namespace sim {
 
+struct ConfigStep;    // sim/trace/config_record.h
 struct FaultChanged;  // sim/trace/promise_record.h
 struct FilesShown;
 struct StatusEvent;  // sim/trace/status_record.h
@@ -82,6 +83,7 @@ class Checker {
     virtual void on(const Gauge& event) { ignore(&event); }
     virtual void on(const QuorumView& event) { ignore(&event); }
     virtual void on(const ConfigLoaded& event) { ignore(&event); }
+    virtual void on(const ConfigStep& event) { ignore(&event); }
     virtual void on(const QuorumInput& event) { ignore(&event); }
     virtual void on(const DaemonRuns& event) { ignore(&event); }
     virtual void on(const FilesWritable& event) { ignore(&event); }

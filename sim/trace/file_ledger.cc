@@ -108,6 +108,7 @@ void FileLedger::on(const FilesFailed& event) {
     replica.alive = false;
     replica.writable = false;
     replica.run = {};
+    replica.from_image = replica.from_image || event.fate == DiskFate::kCloned;
     // Of a stranger's disk an earlier state may come back.
     const bool goes_back = event.fate == DiskFate::kRestored || event.fate == DiskFate::kRolledBack;
     const bool may_return = replica.strange || (replica.was_strange && goes_back);
@@ -333,6 +334,8 @@ void FileLedger::on(const FileStored& event) {
     replica.commits += replica.writable ? 1 : 0;
     backlogs_.on(*this, event);
     if (replica.promise != event.promise) {
+        trusted_ = trusted_ && !decides_by_old_image(event.where.node);
+        ever_distrusted_ = ever_distrusted_ || !trusted_;
         const std::vector<FileQuorum>& earlier = replica.earlier_quorums;
         replica.promised_by = event.vote_changes == 0
                                   ? replica.quorum
@@ -383,7 +386,9 @@ void FileLedger::on(const FileVotes& event) {
         const NodeMask gone = ~event.config->listed;
         return before.majority(gone) && (!before.half(gone) || before.auto_tie_breaker);
     };
-    if (event.config->rival &&
+    // So may a running half with the tie-breaker, if only one node is left.
+    const bool last = count_of(event.config->listed) == 1 && (removed & quorum.group) != 0;
+    if ((event.config->rival || last) &&
         (loses_majority(quorum) || loses_majority(replicas_.at(event.where.node).regular))) {
         trusted_ = false;
         ever_distrusted_ = true;
@@ -429,11 +434,6 @@ void FileLedger::trust_again(Ref settled) {
     for (auto& [ticket, wish] : wishes_) {
         wish.acknowledged_before = kRoot;  // it may have been in another history
     }
-}
-
-const FileLedger::Wish* FileLedger::wish(std::uint64_t ticket) const {
-    const auto found = wishes_.find(ticket);
-    return found == wishes_.end() ? nullptr : &found->second;
 }
 
 const FileLedger::Epoch* FileLedger::epoch(std::uint64_t number) const {

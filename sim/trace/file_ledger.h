@@ -88,6 +88,7 @@ class FileLedger {
         std::uint64_t promise = 0;  // on its disk
         bool strange = false;       // its disk is that of another cluster
         bool was_strange = false;   // at any time
+        bool from_image = false;    // its disk was replaced by a copy, at any time
         FileQuorum quorum;          // now
         FileQuorum promised_by;     // when it began to store its promise
         FileQuorum regular;         // when it was last writable without an override
@@ -144,7 +145,10 @@ class FileLedger {
 
     // ---- replicas, wishes, epochs --------------------------------------------------------------
     [[nodiscard]] const Replica& replica(std::uint32_t node) const { return replicas_.at(node); }
-    [[nodiscard]] const Wish* wish(std::uint64_t ticket) const;
+    [[nodiscard]] const Wish* wish(std::uint64_t ticket) const {
+        const auto found = wishes_.find(ticket);
+        return found == wishes_.end() ? nullptr : &found->second;
+    }
     // Where the wish had its turn in the history that the node has; absent: nowhere.
     [[nodiscard]] std::optional<Ref> turn(const Wish& wish, std::uint32_t node) const;
     [[nodiscard]] std::optional<Ref> turn(std::uint64_t ticket, std::uint32_t node) const {
@@ -210,6 +214,17 @@ class FileLedger {
     Epoch& begin(const cfs::Position& position, Ref parent);
     void commit(Ref ref, const FileAnswered& event);
     void weigh_loss(const FileQuorum& quorum, bool emptied);
+    // The replica is from an image whose votes make it a majority alone, and a node outside its
+    // group has promised a later epoch.
+    [[nodiscard]] bool decides_by_old_image(std::uint32_t node) const {
+        const Replica& own = replicas_.at(node);
+        bool later = false;
+        for (std::uint32_t other = 0; other < nodes_; ++other) {
+            later = later || ((own.quorum.group & mask_of(other)) == 0 &&
+                              replicas_[other].promise > own.promise);
+        }
+        return later && own.from_image && own.quorum.majority(mask_of(node));
+    }
     void trust_again(Ref settled);
 
     std::uint32_t nodes_;

@@ -14,6 +14,7 @@ struct ConfigLoaded {
     Where where;
     ClusterConfig config;
     bool reload = false;
+    bool restored = false;  // the file is from an image, and has replaced a later one
 };
 
 // Published before the daemon acts on it.

@@ -1,4 +1,5 @@
-// K4: when a corosync.conf is first confirmed, enough hosts have really stored it.
+// K4: when a corosync.conf is first confirmed, enough hosts have really synced it. And a file that
+// all its nodes run is confirmed.
 #pragma once
 
 #include <functional>
@@ -25,9 +26,20 @@ class ConfirmationCheck : public Checker {
           nodes_(nodes) {}
 
     using Checker::on;
-    void on(const Started& event) override { nodes_[event.where.node].confirmed.reset(); }
+    void on(const Started& event) override {
+        nodes_[event.where.node].confirmed.reset();
+        nodes_[event.where.node].view = {};
+    }
+    void on(const QuorumView& event) override { nodes_[event.where.node].view = event; }
     void on(const ConfigLoaded& event) override {
         Node& node = nodes_[event.where.node];
+        if (event.reload && node.view.quorate && !node.loaded.empty()) {
+            const ClusterConfig& base = node.loaded.back();
+            if (node.view.expected >= base.total() ||
+                2 * (base.votes_of(node.view.members) + base.device_votes) > base.total()) {
+                loaded_in_majority_.insert(event.config.identity());
+            }
+        }
         node.loaded.push_back(event.config);
         read_disks();
     }
@@ -46,9 +58,23 @@ class ConfirmationCheck : public Checker {
         node.confirmed = node.loaded.size() - 1;
         confirmed_votes_.insert(node.loaded.back().identity());
     }
+    void on(const Settled& event) override {
+        const Node& first = nodes_[event.where.node];
+        if (count_of(event.members) < 2 || first.loaded.empty() ||
+            first.loaded.back().listed != event.members || !applies("K4")) {
+            return;
+        }
+        for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
+            if ((event.members & mask_of(node)) != 0 && running_(node).empty()) {
+                violate(Where{event.where.at, node, nodes_[node].view.where.life}, "K4",
+                        "has not confirmed the file that all nodes run");
+            }
+        }
+    }
 
   private:
     struct Node {
+        QuorumView view;
         std::vector<ClusterConfig> loaded;
         // The last of them that it has confirmed. The record of that may not outlast a restart.
         std::optional<std::size_t> confirmed;
@@ -57,11 +83,13 @@ class ConfirmationCheck : public Checker {
     // The previous file may be a later one that others have confirmed, or have forced by an
     // override.
     [[nodiscard]] bool suffice(const Node& node, NodeMask holders) const {
+        const std::uint32_t tie =
+            loaded_in_majority_.contains(node.loaded.back().identity()) ? 1 : 0;
         for (std::size_t i = node.confirmed.value_or(0); i < node.loaded.size(); ++i) {
             const ClusterConfig& base = node.loaded[i];
             const bool previous = !node.confirmed || confirmed_votes_.contains(base.identity()) ||
                                   (base.rival && base.version != node.loaded.back().version);
-            if (previous && 2 * (base.votes_of(holders) + base.device_votes) >= base.total()) {
+            if (previous && 2 * (base.votes_of(holders) + base.device_votes) + tie > base.total()) {
                 return true;
             }
         }
@@ -78,7 +106,8 @@ class ConfirmationCheck : public Checker {
     std::vector<Node> nodes_;
     std::map<std::string, NodeMask> stored_;  // at any time
     std::set<std::string> confirmed_;
-    std::set<std::uint64_t> confirmed_votes_;  // ClusterConfig::identity()
+    std::set<std::uint64_t> confirmed_votes_;     // ClusterConfig::identity()
+    std::set<std::uint64_t> loaded_in_majority_;  // likewise; by some node without an override
 };
 
 }  // namespace sim

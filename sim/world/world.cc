@@ -34,7 +34,7 @@ World::World(const Options& options, const Schedule& schedule)
     if (runs_config(options_)) {
         recorder_.add_checker<ConfirmationCheck>(
             options_.nodes,
-            [this](std::uint32_t node) { return nodes_[node]->config_host()->on_disk(); },
+            [this](std::uint32_t node) { return nodes_[node]->config_host()->synced(); },
             [this](std::uint32_t node) {
                 const auto& core = *nodes_[node]->config_host()->core();
                 return core.standing().is_confirmed() ? core.setup().text : "";

@@ -1,0 +1,157 @@
+#include "sim/checkers/config_reloads.h"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+#include "sim/model/quorum_rules.h"
+#include "sim/trace/config_record.h"
+
+namespace sim {
+
+namespace {
+
+// For so long a reload waits for a member that gains votes.
+constexpr std::chrono::seconds kReloadWaitsFor{10};
+
+}  // namespace
+
+ConfigReloads::ConfigReloads(Findings& findings, const Options& options)
+    : Checker("reloads", findings),
+      options_(options),
+      overridden_(options.nodes),
+      nodes_(options.nodes) {}
+
+void ConfigReloads::on(const Started& event) {
+    overridden_.on(event);
+    nodes_[event.where.node] = {};
+}
+
+void ConfigReloads::on(const Configured& event) {
+    nodes_[event.where.node].leaves_ring = !event.regular;
+}
+
+void ConfigReloads::on(const ConfigStep& event) {
+    if (event.kind == ConfigStep::Kind::kWritten) {
+        written_at_.try_emplace(event.file.identity(), event.where.at);
+    }
+}
+
+void ConfigReloads::add_file(Ring& ring, const ClusterConfig& file) {
+    const auto is_alike = [&file](const ClusterConfig& known) { return known.same_votes(file); };
+    if (std::ranges::none_of(ring.files, is_alike)) {
+        ring.files.push_back(file);
+    }
+}
+
+void ConfigReloads::on(const ConfigLoaded& event) {
+    Node& node = nodes_[event.where.node];
+    const ClusterConfig before = std::exchange(node.file, event.config);
+    files_.try_emplace(event.config.identity(), event.config);
+    if (!event.reload) {
+        node.former_version = event.config.version;
+    } else if (!before.same_votes(event.config)) {
+        node.former_version = std::min(before.version, event.config.version);
+        Ring& ring = rings_[node.view.node_ring];
+        ring.orderly = ring.orderly && !node.view.synchronising && !node.leaves_ring;
+        add_file(ring, event.config);
+    }
+}
+
+void ConfigReloads::on(const QuorumInput& event) {
+    overridden_.on(event);
+    if (event.kind == QuorumInput::Kind::kOverride) {
+        Ring& ring = rings_[nodes_[event.where.node].view.node_ring];
+        ring.orderly = false;
+        ring.commanded = true;
+    }
+}
+
+void ConfigReloads::on(const QuorumView& event) {
+    Node& node = nodes_[event.where.node];
+    const QuorumView before = std::exchange(node.view, event);
+    overridden_.on(event, node.file.listed);
+    Ring& ring = rings_[event.node_ring];
+    if (before.node_ring != event.node_ring) {
+        add_file(ring, node.file);
+        ring.orderly = ring.orderly && ring.files.size() == 1;
+    }
+    if (event.members == 0 || event.synchronising || node.leaves_ring) {
+        return;
+    }
+    if (event.quorate) {
+        check_one_file(event, ring);
+    }
+    if (!ring.orderly || ring.files.size() < 2 || before.node_ring != event.node_ring) {
+        return;
+    }
+    if (before.keeps_votes() && !before.synchronising) {
+        check_kept(event, ring);
+    }
+    if (event.expected < before.expected) {
+        check_old_votes(event, ring);
+    }
+}
+
+void ConfigReloads::check_kept(const QuorumView& view, const Ring& ring) {
+    bool waited = false;
+    for (const ClusterConfig& file : ring.files) {
+        if ((view.members & ~file.listed) != 0 || 2 * file.votes_of(view.members) <= file.total()) {
+            return;
+        }
+    }
+    for (const ClusterConfig& file : ring.files) {
+        const auto written = written_at_.find(file.identity());
+        const bool is_new = file.version > ring.files.front().version;
+        waited = waited || (is_new && written != written_at_.end() &&
+                            view.where.at >= written->second + kReloadWaitsFor);
+    }
+    const char* const excuse = waited && !view.keeps_votes() ? "a member that loads late" : nullptr;
+    if (applies("K7", excuse) && !view.keeps_votes()) {
+        violate(view.where, "K7",
+                "a reload has cost " + members_text(view.members) +
+                    " the quorum that they have by each file");
+    }
+}
+
+// With this sum, the node would keep a quorum that neither file gives it if it were cut off now.
+void ConfigReloads::check_old_votes(const QuorumView& view, const Ring& ring) {
+    const ClusterConfig& own = nodes_[view.where.node].file;
+    const NodeMask self = mask_of(view.where.node);
+    const auto takes_only_its_vote = [&](const ClusterConfig& file) {
+        return file.version > own.version && file.total() == view.expected &&
+               file.total() + 1 == own.total() && file.listed == own.listed &&
+               file.votes_of(self) < own.votes_of(self);
+    };
+    if (applies("K7") && std::ranges::any_of(ring.files, takes_only_its_vote)) {
+        violate(view.where, "K7",
+                "counts its old votes against the new sum of " + std::to_string(view.expected));
+    }
+}
+
+// A file's votes outlast it until the messages of the next reload have been delivered.
+void ConfigReloads::check_one_file(const QuorumView& view, const Ring& ring) {
+    std::uint32_t oldest = nodes_[view.where.node].former_version;
+    for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
+        if ((view.members & mask_of(node)) != 0) {
+            oldest = std::min(oldest, nodes_[node].former_version);
+        }
+    }
+    const auto gives_quorum = [&](const auto& entry) {
+        const ClusterConfig& file = entry.second;
+        const std::uint32_t votes = file.votes_of(view.members) + file.device_votes;
+        const bool half = breaks_ties(options_, file) || either_of_two(options_, file);
+        return file.version >= oldest && votes + (half ? 1 : 0) > file.total() / 2;
+    };
+    const bool lowered =
+        view.expected < nodes_[view.where.node].file.total() && overridden_.any_of(view.members);
+    if (applies("K7", lowered || ring.commanded ? "an override" : nullptr) &&
+        std::ranges::none_of(files_, gives_quorum)) {
+        violate(view.where, "K7",
+                "quorate with " + members_text(view.members) + ", expecting " +
+                    std::to_string(view.expected) + " votes, although no file gives them quorum");
+    }
+}
+
+}  // namespace sim
