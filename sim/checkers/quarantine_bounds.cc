@@ -59,11 +59,11 @@ void QuarantineBounds::change(const Truth& truth, NodeMask started) {
     trip_ = near_trip_ + 2 * std::ranges::max(truth.delay);
     components_ = components_of(truth.graph, truth.alive & ~truth.paused & ~truth.lossy);
     for (std::uint32_t index = 0; index < options_.nodes; ++index) {
-        change_peer(index, started | (stopped & ~mask_of(index)));
+        change_peer(index, started);
+        change_witnesses(index, started | (stopped & ~mask_of(index)));
     }
 }
 
-// `started` also has the other nodes that have stopped.
 void QuarantineBounds::change_peer(std::uint32_t index, NodeMask started) {
     Peer& peer = peers_[index];
     const NodeMask self = mask_of(index);
@@ -86,9 +86,14 @@ void QuarantineBounds::change_peer(std::uint32_t index, NodeMask started) {
     peer.least.breaks += out && !was_out ? 1 : 0;
     // An echo from before the outage may count as contact.
     peer.least.level -= was_out && !out ? 2 * unit_ : Duration{};
+}
 
+// `started` also has the other nodes that have stopped.
+void QuarantineBounds::change_witnesses(std::uint32_t index, NodeMask started) {
+    Peer& peer = peers_[index];
     const NodeMask witnesses = find_witnesses(index);
-    const bool plain = disturbed == out && (truth_.lossy & self) == 0 && started == 0;
+    const bool plain =
+        peer.disturbed == peer.out && (truth_.lossy & mask_of(index)) == 0 && started == 0;
     if (std::exchange(peer.witnesses, witnesses) != witnesses || !plain) {
         peer.measured = false;
     }
@@ -144,6 +149,12 @@ void QuarantineBounds::follow_most(std::uint32_t index, Duration time) {
         fill(bucket, time, 3 * unit_);
         bucket.breaks += now_ - peer.disturbed_from > 2 * unit_ ? 1 : 0;
     }
+    judge_most(index, blamed);
+}
+
+void QuarantineBounds::judge_most(std::uint32_t index, bool blamed) {
+    Peer& peer = peers_[index];
+    Bucket& bucket = peer.most;
     const bool lossy = (truth_.lossy & mask_of(index)) != 0;
     const bool gone =
         peer.out && !lossy && now_ - peer.out_at > kTimeoutsUntilGone * timeout_ + 2 * unit_;

@@ -74,8 +74,10 @@ class QuarantineBounds {
     };
 
     void follow_most(std::uint32_t index, Duration time);
+    void judge_most(std::uint32_t index, bool blamed);
     void follow_least(std::uint32_t index, Duration time);
     void change_peer(std::uint32_t index, NodeMask started);
+    void change_witnesses(std::uint32_t index, NodeMask started);
     [[nodiscard]] bool linked(std::uint32_t node, NodeMask others) const;
     [[nodiscard]] NodeMask find_witnesses(std::uint32_t peer) const;
     void fill(Bucket& bucket, Duration time, Duration silence) const;
