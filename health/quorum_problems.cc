@@ -40,10 +40,13 @@ std::vector<Step> override_steps(const Facts& facts) {
     return {expect_votes(facts, facts.self, votes.present)};
 }
 
+Nodes absent_keepers(const Facts& facts) {
+    return facts.where([](const NodeFacts& node) { return node.keeper && !node.member; });
+}
+
 // A sleeper knows the keeper only if there was one when it went off.
 void name_nodes_to_start(const Facts& facts, Finding& finding) {
-    const Nodes keepers =
-        facts.where([](const NodeFacts& node) { return node.keeper && !node.member; });
+    const Nodes keepers = absent_keepers(facts);
     finding.variant = contains(facts.sleepers(), facts.self) ? "asleep" : "missing";
     if (!keepers.empty()) {
         finding.variant = "keeper";
@@ -63,9 +66,14 @@ void check_votes(const Facts& facts, Findings& found) {
     // Members raise a lower number by joining.
     const std::int64_t usual = std::max(votes.configured, votes.listed);
     if (votes.expected < votes.configured && !facts.absent().empty()) {
+        // What the keeper wrote while all members slept can give its files the higher version.
+        const Nodes keepers = absent_keepers(facts);
+        const bool behind =
+            !keepers.empty() && std::ranges::includes(facts.sleepers(), facts.members());
         found.push_back({.cause = Cause::kOverride,
                          .nodes = {facts.self},
-                         .others = facts.absent(),
+                         .others = behind ? keepers : facts.absent(),
+                         .variant = behind ? "keeper" : "",
                          .readings = {reading}});
     } else if (votes.configured != 0 && votes.expected > usual && !votes.tracking) {
         const std::int64_t lowest = std::max(usual, votes.present);

@@ -44,8 +44,8 @@ std::string no_quorum_text(const Context& context, const std::string& who) {
 std::string sleep_obstacle_text(const Context& context, Obstacle::Kind kind,
                                 const std::string& who) {
     if (kind == Obstacle::Kind::kOverride) {
-        return "no node sleeps or wakes while the expected votes are lowered. Start " +
-               (who.empty() ? "the missing nodes" : who) + " first";
+        return "no node sleeps or wakes while the expected votes are lowered. '" + context.tool +
+               " explain' says what to do about " + (who.empty() ? "the missing nodes" : who);
     }
     if (kind == Obstacle::Kind::kLastAwake) {
         return who + " is the last node that is awake. Switch it off as it is, and start it first";

@@ -7,6 +7,7 @@
 //
 // Exit status: 0 changed; 1 refused, no answer; 255 not wanted, or not in a cluster.
 // Source: pvecm.md 4 (expected), properties.md Q9.
+#include <algorithm>
 #include <istream>
 #include <ostream>
 #include <string>
@@ -82,6 +83,10 @@ int run_expected(Context& context, const Values& values) {
         return set(context, view, votes);
     }
     context.err << "Missing: " << to_string(missing) << '\n';
+    if (std::ranges::any_of(missing, [](const auto& node) { return node.own_votes.has_value(); })) {
+        context.err << "The keeper is among them. Its files can replace these when it returns, so "
+                       "run 'pvecm explain' here before you start it.\n";
+    }
     int exit_code = kDone;
     if (!values.flag("yes")) {
         if (!Proxmox::runs_unattended(context) && !wants(context, view, votes)) {

@@ -79,11 +79,13 @@ class OldKeeper(KeeperTest):
         for node in (2, 3):
             lab.start_daemons(node)
         lab.wait_members([2, 3], 20, quorate=False)
-        lab.pvecm(2, "expected", "2", "-yes")
+        self.assertIn("The keeper is among them", lab.attempt(2, "pvecm", "expected", "2", "-yes")[2])
         lab.wait_writable([2, 3])
-        lab.shell(2, r"""sed -E '/asleep|own_votes|quorum_votes/d; s/(config_version:).*/\1 20/' %s >/run/new
+        self.wait_votes([2, 3], "4k 1z 1z")
+        self.assertIn("set its quorum_votes to its own_votes, delete own_votes", self.said(2, "explain"))
+        lab.shell(2, r"""sed 's/quorum_votes: 4/quorum_votes: 1/; /own_votes/d' %s >/run/new
             pvecm config apply /run/new -yes""" % CONF)
-        self.wait_votes([2, 3], "1 1 1")
+        self.wait_votes([2, 3], "1 1z 1z")
         self.move_guest()
 
         self.boot_keeper_behind_a_late_port()
@@ -94,7 +96,7 @@ class OldKeeper(KeeperTest):
         lab.write(1, TOOLS + "/systemctl", SYSTEMCTL, "755")
         lab.shell(1, advice["command"])
         self.assert_one_cluster([1, 2, 3])
-        self.wait_votes([1, 2, 3], "1 1 1")
+        self.wait_votes([1, 2, 3], "1 1z 1z")
         self.assert_guest_on(2, [1, 2, 3])
         lab.shell(1, "test -s /var/lib/pve-cluster/old-*/cfs.db")
 

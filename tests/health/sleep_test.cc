@@ -58,5 +58,24 @@ TEST(Health, VotesThatNoSleeperNeedsAreAWarningOnceNoCommandRuns) {
     EXPECT_FALSE(has(assess(without_last(facts)).warnings, Cause::kUnfinishedSleep));
 }
 
+TEST(Health, OverriddenSleepersAreNotToldToBringTheKeeperBack) {
+    Facts facts = with_keeper(4, 2);
+    facts.self = NodeId{2};
+    facts.nodes[0].member = facts.nodes[2].member = false;
+    facts.votes.expected = facts.votes.needed = facts.votes.present = 1;
+    const auto override_of = [&facts] {
+        Findings found;
+        check_quorum(facts, found);
+        return found.at(0);
+    };
+    EXPECT_EQ(override_of().cause, Cause::kOverride);
+    EXPECT_EQ(override_of().variant, "keeper");
+    EXPECT_EQ(override_of().others, Nodes{NodeId{1}});
+
+    // A node that stayed awake has the keeper's files.
+    facts.nodes[1].asleep = false;
+    EXPECT_EQ(override_of().variant, "");
+}
+
 }  // namespace
 }  // namespace health::health_test
