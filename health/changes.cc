@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <map>
+#include <span>
 
 namespace health {
 
@@ -317,6 +318,14 @@ bool is_change(const Event& event) {
            (event.kind == Kind::kQuorum && event.text.empty());
 }
 
+Change explain_quorum(const Event& event, std::span<const Event* const> before) {
+    const bool gained = event.what == "yes";
+    const bool first_ring = before.size() >= 2 && before[before.size() - 2]->kind == Kind::kStarted;
+    const Finding why{.cause = Cause::kVotesChanged,
+                      .variant = gained && first_ring ? "start" : ""};
+    return {event, gained, {why}};
+}
+
 Change explain_membership(const Timeline& timeline, const Event& event, const Event* previous) {
     Change change{event, std::nullopt, {}};
     for (const Event* quorum : timeline.all({Kind::kQuorum, timeline.self()})) {
@@ -367,7 +376,7 @@ std::vector<Change> explain_changes(const Records& records, std::size_t count) {
         } else if (event.kind == Kind::kStopped) {
             changes.push_back({event, false, {finding_of(event)}});
         } else {
-            changes.push_back({event, event.what == "yes", {Finding{Cause::kVotesChanged}}});
+            changes.push_back(explain_quorum(event, std::span(own).first(i)));
         }
     }
     return changes;

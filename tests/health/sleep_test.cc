@@ -1,6 +1,7 @@
 // The warnings about sleepers and their keeper.
 #include <gtest/gtest.h>
 
+#include "health/changes.h"
 #include "health/checks.h"
 #include "tests/health/clusters.h"
 
@@ -75,6 +76,18 @@ TEST(Health, OverriddenSleepersAreNotToldToBringTheKeeperBack) {
     // A node that stayed awake has the keeper's files.
     facts.nodes[1].asleep = false;
     EXPECT_EQ(override_of().variant, "");
+}
+
+TEST(Changes, QuorumAfterAStartMayBeTheEndOfAKeepersWait) {
+    const auto records = decode_records(
+        "quorate-records 1 1\n"
+        "started 1 1 1000\n"
+        "membership 1 2 1100 text=1.1 members=1\n"
+        "quorum 1 3 31100 what=yes\n"
+        "quorum 1 4 90000 what=no\n");
+    const auto changes = explain_changes(records.value(), 2);
+    EXPECT_EQ(changes.at(0).findings.at(0).variant, "start");
+    EXPECT_EQ(changes.at(1).findings.at(0).variant, "");
 }
 
 }  // namespace
