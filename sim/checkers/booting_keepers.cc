@@ -33,7 +33,7 @@ bool BootingKeepers::has_forced_file(std::uint32_t other, std::uint32_t keeper) 
     const Node& node = nodes_[other];
     const Node& own = nodes_[keeper];
     return node.file.rival && node.quorate && node.file.keepers == 0 && !own.file.rival &&
-           node.file.version > own.file.version && own.boot && own.boot->missed_edit;
+           node.base >= own.file.version && own.boot && own.boot->missed_edit;
 }
 
 bool BootingKeepers::has_later_file(std::uint32_t other, std::uint32_t keeper) const {
@@ -114,6 +114,7 @@ void BootingKeepers::on(const ConfigLoaded& event) {
         node.boot.reset();
     }
     node.runs = true;
+    node.base = event.config.rival ? node.base : event.config.version;
     forced_ = forced_ || event.config.rival;
     look(event.where.at);
 }

@@ -42,6 +42,7 @@ class BootingKeepers : public Checker {
         bool confirmed = false;
         bool knows_edit = false;  // it has run since a file was first forced
         ClusterConfig file;
+        std::uint32_t base = 0;  // the last version that it ran without such an edit
         std::optional<Boot> boot;
         std::optional<Instant> last_heard;  // another node, also while this one was off
     };

@@ -35,6 +35,9 @@ const char* ConfigConvergence::excuse() const {
     if (!sends_config_) {
         return "a ring without secauth";
     }
+    if (sleeps_ && overridden_) {
+        return "overridden sleepers";
+    }
     if (rival_ != 0) {
         return "an edit without a majority";
     }
@@ -78,7 +81,7 @@ void ConfigConvergence::on(const QuorumInput& event) {
         applies("K3", excuse());
         on_cause(event.where);
     } else if (event.kind == Kind::kOverride) {
-        may_part_ = true;
+        may_part_ = overridden_ = true;
     } else if (event.kind == Kind::kRivalEdit) {
         rival_ = std::max(rival_, event.value);
         rival_writers_ |= mask_of(event.where.node);

@@ -21,6 +21,7 @@ class ConfigConvergence : public Checker {
           bound_(2 * formation_bound(options)),
           sends_config_(options.sends_config),
           has_cfsd_(options.files.on),
+          sleeps_(draws_sleep(options)),
           may_part_(!draws_sleep(options) || options.quorum.device_votes != 0) {}
 
     using Checker::on;
@@ -60,7 +61,9 @@ class ConfigConvergence : public Checker {
     bool sends_config_;
     bool has_cfsd_;
     NodeMask restored_ = 0;  // from an image, and they have not been writable since
-    bool may_part_;          // two sides may have written files
+    bool sleeps_;
+    bool overridden_ = false;  // at any time
+    bool may_part_;            // two sides may have written files
     // The highest version that was written without a majority; 0 once every node has moved on.
     std::uint32_t rival_ = 0;
     // Its writers that have not confirmed it. Their files may differ from others only in options.

@@ -17,6 +17,8 @@ using reconfig::rejoin::Remedy;
 
 // Longer than any timer of cfsd that could still change a file.
 constexpr std::chrono::seconds kAgreedFor{2};
+// In the log, this command follows those of Remedy::Action.
+constexpr std::uint32_t kWakeCommand = 4;
 
 }  // namespace
 
@@ -158,6 +160,13 @@ bool ConfigRepair::run_command(Instant now, std::uint32_t index) {
             QuorumInput{{now, index, found.life()}, QuorumInput::Kind::kRemedy, 0});
         node(index).files()->chooser().go_on_without_removed(now);
         node(index).client(kCfsd).poke(now);
+        return true;
+    }
+    // Health warns of a sleeper that runs. The file that was kept may have brought its mark back.
+    if ((found.stack()->config().asleep & mask_of(index)) != 0 && editor_->can_write(index)) {
+        world_.recorder.publish(
+            QuorumInput{{now, index, found.life()}, QuorumInput::Kind::kRemedy, kWakeCommand});
+        sleepers_->wake(index);
         return true;
     }
     // A removed node that knows none of the present ones has nobody to ask.

@@ -15,7 +15,7 @@ class ConfigRepair {
   public:
     // `nodes`, `editor` and `sleepers` must outlive it.
     ConfigRepair(const Surroundings& world, const SimNodes& nodes, ConfigEditor& editor,
-                 const Sleepers& sleepers)
+                 Sleepers& sleepers)
         : world_(world), nodes_(&nodes), editor_(&editor), sleepers_(&sleepers) {}
 
     // All faults have ended. Only the first call counts.
@@ -43,7 +43,7 @@ class ConfigRepair {
     Surroundings world_;
     const SimNodes* nodes_;
     ConfigEditor* editor_;
-    const Sleepers* sleepers_;
+    Sleepers* sleepers_;
     std::optional<Instant> began_;
     Instant command_at_{};
     std::uint64_t commands_ = 0;

@@ -32,6 +32,11 @@ void Sleepers::heal() {
     }
 }
 
+void Sleepers::wake(std::uint32_t index) {
+    waking_ |= mask_of(index);
+    woken_ &= ~mask_of(index);
+}
+
 void Sleepers::follow_power(Instant now) {
     const auto is_over = [now](const Night& night) {
         return now >= night.until && (night.off || !night.begun);
@@ -44,8 +49,7 @@ void Sleepers::follow_power(Instant now) {
     std::erase_if(nights_, is_over);
     for (std::uint32_t index = 0; index < nodes_->size(); ++index) {
         if (std::exchange(boots_[index], node(index).power_cuts()) != node(index).power_cuts()) {
-            waking_ |= mask_of(index);
-            woken_ &= ~mask_of(index);
+            wake(index);
         }
     }
 }

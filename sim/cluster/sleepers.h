@@ -28,6 +28,9 @@ class Sleepers {
     // All faults end: no further node goes to sleep, and those that are off boot.
     void heal();
 
+    // `pvecm wake` on that node, or its boot.
+    void wake(std::uint32_t index);
+
     // The interruptions that are due. Each is returned once.
     [[nodiscard]] Schedule sprung() { return std::exchange(sprung_, {}); }
     [[nodiscard]] bool has_work() const { return !nights_.empty(); }

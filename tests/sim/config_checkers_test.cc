@@ -175,7 +175,8 @@ class Keepers : public Steps {
     void boot_beside(const ClusterConfig& other, Duration late) {
         const Fault port{.kind = fault::Cut{{0b001, 0b110}, true}};
         checker.on(FaultChanged{at(0), &port, true});
-        checker.on(ConfigLoaded{at(1), other});
+        checker.on(ConfigLoaded{at(1), file(5, 4)});
+        checker.on(ConfigLoaded{at(1), other, true});
         checker.on(QuorumInput{at(1), Input::kConfirmed, other.version});
         checker.on(view(1, 0b110, other.total(), other.keepers == 0));
         now = 1s;
