@@ -123,7 +123,12 @@ bool was_rolled_back(const Standing& own, const Standing& theirs) {
            own.file.version < theirs.file.version && !is_forked_from(own, theirs);
 }
 
-bool is_rolled_back_keeper(const Encounter& e) { return was_rolled_back(e.own, e.theirs); }
+// The keeper may also have gone down in the middle of a change that followed such a file.
+bool is_rolled_back_keeper(const Encounter& e) {
+    return was_rolled_back(e.own, e.theirs) ||
+           (e.own.keeper && e.setup.sealed && is_committed_after(e.theirs, e.own) &&
+            e.theirs.confirmed.version > e.own.file.version);
+}
 
 constexpr auto kFileRules = std::to_array<Rule<FileVerdict>>({
     {"no answer", FileVerdict::kKeep, has_not_answered},

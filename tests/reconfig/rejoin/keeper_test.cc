@@ -145,6 +145,31 @@ TEST_F(Keeper, FromAnImageTakesTheLaterFileAlsoWithQuorum) {
     EXPECT_TRUE(merge(1, 2));
 }
 
+TEST_F(Keeper, FromAnImageTakesACommittedSuccessorOfALaterConfirmedFile) {
+    wake_all_and_lose_the_keeper();
+    rejoin::Setup next = night(4, 2);
+    next.committed = true;
+    hosts[3].core.reset();
+    start(2, next);
+    boot_image();
+    run(40s);
+    ring({1}, Quorum::kMajority);
+    run(1s);
+    ASSERT_TRUE(core(2).standing().is_draft());
+    cut = 0;
+    run(3s);
+    EXPECT_EQ(version(1), 4U);
+    EXPECT_TRUE(merge(1, 2));
+}
+
+TEST_F(Keeper, WithQuorumTakesNoCommittedSuccessorOfItsOwnFile) {
+    rejoin::Setup next = night(3, 2);
+    next.committed = true;
+    start(2, next);
+    run(5s);
+    EXPECT_EQ(version(1), 2U);
+}
+
 TEST_F(Keeper, GainsNoQuorumBesideOverriddenSleepersAndGivesUpItsFiles) {
     override_sleepers();
     boot_image();
