@@ -87,10 +87,11 @@ bool is_in_forced_majority(const Encounter& e) {
     return !e.is_member() && e.in_use && is_forked_from(e.own, e.theirs);
 }
 
-// The change must go on, since cfsd may open no epoch while votes differ.
+// The change must go on, since cfsd may open no epoch while votes differ. A keeper goes on even
+// with quorum: the change was committed with its votes, so it has only lost or not yet loaded it.
 bool is_interrupted_change(const Encounter& e) {
     return is_committed_after(e.theirs, e.own) && e.setup.sealed && other_votes(e.own, e.theirs) &&
-           (e.is_member() || (e.own.quorum == Quorum::kNone && !e.in_use));
+           (e.is_member() || e.own.keeper || (e.own.quorum == Quorum::kNone && !e.in_use));
 }
 
 // An edit that leaves nodes and votes alone changes no quorum.
@@ -123,12 +124,7 @@ bool was_rolled_back(const Standing& own, const Standing& theirs) {
            own.file.version < theirs.file.version && !is_forked_from(own, theirs);
 }
 
-// The keeper may also have gone down in the middle of a change that followed such a file.
-bool is_rolled_back_keeper(const Encounter& e) {
-    return was_rolled_back(e.own, e.theirs) ||
-           (e.own.keeper && e.setup.sealed && is_committed_after(e.theirs, e.own) &&
-            e.theirs.confirmed.version > e.own.file.version);
-}
+bool is_rolled_back_keeper(const Encounter& e) { return was_rolled_back(e.own, e.theirs); }
 
 constexpr auto kFileRules = std::to_array<Rule<FileVerdict>>({
     {"no answer", FileVerdict::kKeep, has_not_answered},

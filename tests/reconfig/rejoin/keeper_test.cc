@@ -162,12 +162,15 @@ TEST_F(Keeper, FromAnImageTakesACommittedSuccessorOfALaterConfirmedFile) {
     EXPECT_TRUE(merge(1, 2));
 }
 
-TEST_F(Keeper, WithQuorumTakesNoCommittedSuccessorOfItsOwnFile) {
+TEST_F(Keeper, WithQuorumTakesACommittedSuccessorOfItsOwnFileButNoEditByHand) {
     rejoin::Setup next = night(3, 2);
-    next.committed = true;
     start(2, next);
     run(5s);
     EXPECT_EQ(version(1), 2U);
+    next.committed = true;
+    start(2, next);
+    run(5s);
+    EXPECT_EQ(version(1), 3U);
 }
 
 TEST_F(Keeper, GainsNoQuorumBesideOverriddenSleepersAndGivesUpItsFiles) {
