@@ -16,8 +16,13 @@ constexpr std::array<std::byte, 5> kBytes{std::byte{1}, std::byte{2}, std::byte{
 void compare_model_with_tree(bool tools) {
     Options options;
     options.nodes = 3;
-    options.files = {
-        .on = true, .callers = 2, .think = 1ms, .bytes_max = 1024, .tools = tools, .disk_wait = {}};
+    options.files = {.on = true,
+                     .callers = 2,
+                     .think = 1ms,
+                     .bytes_max = 1024,
+                     .tools = tools,
+                     .disk_wait = {},
+                     .backlog_bytes_max = {}};
     options.files.follows_quorum = true;  // for Put
     std::vector<FileCallers> nodes;
     for (std::uint32_t node = 0; node < 3; ++node) {
