@@ -38,6 +38,15 @@ const char* ConfigConvergence::excuse() const {
     if (sleeps_ && overridden_) {
         return "overridden sleepers";
     }
+    // The last step of a wake gives the others a majority. If the keeper is gone by then, that file
+    // is forced, and a restored keeper cannot tell it from an override's.
+    for (std::uint32_t index = 0; sleeps_ && restored_ != 0 && index < nodes_.size(); ++index) {
+        const Node& node = nodes_[index];
+        if ((restored_ & mask_of(index)) == 0 && node.quorate &&
+            !confirmed_by_.contains({node.version, node.file})) {
+            return "a restored node beside a forced file";
+        }
+    }
     if (rival_ != 0) {
         return "an edit without a majority";
     }
@@ -63,9 +72,10 @@ void ConfigConvergence::on_confirmed(const QuorumInput& event) {
 
 void ConfigConvergence::on_remedy(const QuorumInput& event) {
     constexpr std::uint32_t kLeave = 3;
+    constexpr std::uint32_t kWake = 4;  // the side that was kept may lack a wake
     looks_in_vain_ = 0;
     repairs_draft_ = repairs_draft_ || runs_unconfirmed();
-    if (excuse() == nullptr && event.value != kLeave) {
+    if (excuse() == nullptr && event.value != kLeave && !(event.value == kWake && side_chosen_)) {
         violate(event.where, "K3", "a command is needed although every edit had a majority");
     }
     // Among three or more rivals, a node may first be given a file that loses later.
@@ -117,6 +127,7 @@ void ConfigConvergence::on(const FileStatus& event) {
 }
 
 void ConfigConvergence::on(const FileSideChosen& event) {
+    side_chosen_ = true;
     if (!may_part_) {
         violate(event.where, "K3", "a choice between two histories is needed after sleeping");
     }

@@ -62,6 +62,7 @@ class ConfigConvergence : public Checker {
     bool has_cfsd_;
     NodeMask restored_ = 0;  // from an image, and they have not been writable since
     bool sleeps_;
+    bool side_chosen_ = false;
     bool overridden_ = false;  // at any time
     bool may_part_;            // two sides may have written files
     // The highest version that was written without a majority; 0 once every node has moved on.

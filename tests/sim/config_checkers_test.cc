@@ -251,6 +251,18 @@ TEST_F(Steps, SleepingNeedsNoChoiceOfFilesWithoutAnOverride) {
     EXPECT_EQ(property(), "K3");
 }
 
+TEST_F(Steps, AWakeIsRepeatedOnlyAfterAChoiceOfFiles) {
+    constexpr std::uint32_t kWake = 4;
+    options.quorum.device_votes = 1;
+    ConfigConvergence chosen(findings, options);
+    chosen.on(FileSideChosen{at(0)});
+    chosen.on(QuorumInput{at(0), Input::kRemedy, kWake});
+    EXPECT_EQ(property(), "");
+    ConfigConvergence plain(findings, options);
+    plain.on(QuorumInput{at(0), Input::kRemedy, kWake});
+    EXPECT_EQ(property(), "K3");
+}
+
 TEST_F(Steps, HalfOfTheVotesConfirmNoFileUnderAnOverride) {
     for (const std::uint32_t expected : {4U, 2U}) {
         std::string running = "old";
