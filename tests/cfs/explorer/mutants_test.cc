@@ -52,7 +52,7 @@ TEST(ExplorerMutants, QuorumLossForgottenByHalf) {
 }
 
 TEST(ExplorerMutants, RingMembersCount) {
-    expect_caught("ring_members_count", Property::kKept, {3, Quorum::kDevice},
+    expect_caught("ring_members_count", Property::kInvariants, {3, Quorum::kDevice},
                   {3, {Kind::kWrite, Kind::kConnect}});
 }
 
