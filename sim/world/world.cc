@@ -7,6 +7,7 @@
 
 #include "sim/checkers/all.h"
 #include "sim/model/random.h"
+#include "sim/node/config_text.h"
 #include "sim/world/confirmation_check.h"
 #include "sim/world/health_check.h"
 
@@ -34,7 +35,14 @@ World::World(const Options& options, const Schedule& schedule)
     if (runs_config(options_)) {
         recorder_.add_checker<ConfirmationCheck>(
             options_.nodes,
-            [this](std::uint32_t node) { return nodes_[node]->config_host()->synced(); },
+            [this](std::uint32_t node) {
+                // A later file on the disk keeps the node from going back just as well.
+                const auto& host = *nodes_[node]->config_host();
+                const bool is_ahead =
+                    host.core() != nullptr &&
+                    config_in(host.synced(), options_).version > host.core()->setup().version;
+                return is_ahead ? host.core()->setup().text : host.synced();
+            },
             [this](std::uint32_t node) {
                 const auto& core = *nodes_[node]->config_host()->core();
                 return core.standing().is_confirmed() ? core.setup().text : "";
