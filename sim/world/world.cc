@@ -15,6 +15,13 @@ namespace sim {
 
 namespace {
 
+// The file that a node cannot go back behind: the one on its disk, unless it runs an earlier one.
+std::string kept_by(const ConfigHost& host, const Options& options) {
+    const bool is_ahead = host.core() != nullptr &&
+                          config_in(host.synced(), options).version > host.core()->setup().version;
+    return is_ahead ? host.core()->setup().text : host.synced();
+}
+
 using std::chrono::microseconds;
 
 }  // namespace
@@ -35,14 +42,7 @@ World::World(const Options& options, const Schedule& schedule)
     if (runs_config(options_)) {
         recorder_.add_checker<ConfirmationCheck>(
             options_.nodes,
-            [this](std::uint32_t node) {
-                // A later file on the disk keeps the node from going back just as well.
-                const auto& host = *nodes_[node]->config_host();
-                const bool is_ahead =
-                    host.core() != nullptr &&
-                    config_in(host.synced(), options_).version > host.core()->setup().version;
-                return is_ahead ? host.core()->setup().text : host.synced();
-            },
+            [this](std::uint32_t node) { return kept_by(*nodes_[node]->config_host(), options_); },
             [this](std::uint32_t node) {
                 const auto& core = *nodes_[node]->config_host()->core();
                 return core.standing().is_confirmed() ? core.setup().text : "";
