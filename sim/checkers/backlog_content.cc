@@ -96,7 +96,9 @@ void BacklogContent::open(Node& node, const StoreStep& event) {
 // The real store writes only the blocks that differ from `before`.
 void BacklogContent::check_commit(const Node& node, const StoreStep& event) {
     const auto follows_disk = [&node](const cfs::TreeChange& change) {
-        return same_entry(change.before, node.disk.state.find(change.inode));
+        const cfs::EntryRef stored = node.disk.state.find(change.inode);
+        // A new replica has a root, without blocks, before anything is on its disk.
+        return same_entry(change.before, stored) || (change.inode == cfs::kRootInode && !stored);
     };
     if (!event.file.empty() && !std::ranges::all_of(event.batch->changes, follows_disk)) {
         violate(event.where, "B3", "a merged batch changes a file that the disk does not have so");

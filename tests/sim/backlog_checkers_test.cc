@@ -218,5 +218,20 @@ TEST(BacklogContent, AMergedBatchStoresAllOfIt) {
     EXPECT_EQ(host.verdict(), "B3");
 }
 
+TEST(BacklogContent, OnlyTheRootMayChangeBeforeTheDiskHasIt) {
+    for (const bool root : {true, false}) {
+        cfs::Batch batch = creation(1);
+        cfs::TreeChange& change = batch.changes.front();
+        change.before = change.after;
+        change.inode = root ? cfs::kRootInode : change.inode;
+        Host host(following(0ms));
+        host.add(creation(1));
+        host.write(creation(1));
+        host.report();
+        host.begin(batch);
+        EXPECT_EQ(host.verdict(), root ? "" : "B3");
+    }
+}
+
 }  // namespace
 }  // namespace sim::backlog_checkers
