@@ -98,13 +98,17 @@ void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& f
     }
 }
 
+// A candidate that was never heard, as after a restart, may be as silent as the others.
 bool FailureDetector::inquorate_without(std::span<const NodeId> silent) const {
     if (silent.empty()) {
         return false;
     }
     std::vector<NodeId> rest;
     for (const Candidate& candidate : candidates_) {
-        if (!std::ranges::binary_search(silent, candidate.node)) {
+        const Contact* contact = table_->find(candidate.node);
+        const bool known =
+            candidate.node == settings_->config.self || (contact != nullptr && contact->judged());
+        if (known && !std::ranges::binary_search(silent, candidate.node)) {
             rest.push_back(candidate.node);
         }
     }

@@ -84,6 +84,27 @@ TEST(Exclusion, APausedNodeAccusesNobody) {
     EXPECT_TRUE(ring.at(3).inputs.empty());
 }
 
+// Node 2 knows that 3 and 4 are both silent, and waits for Totem's timers. If node 1 excluded only
+// the one that it has heard, its consensus timer would restart, and the two would miss each other.
+TEST(Exclusion, ACandidateThatWasNeverHeardCountsTowardsNoQuorum) {
+    Ring ring(4);
+    ring.at(1).quorum = 3;
+    ring.at(3).running = false;
+    ring.run(3 * kTimeout);
+    ring.restart(1);
+    ring.introduce(1);
+    ring.introduce(2);
+    ring.introduce(4);
+    ring.run(kTimeout);
+    ring.at(1).inputs.clear();
+    ring.at(4).running = false;
+    const totem::Join join{
+        NodeId{1}, NodeId{1}, Fabric::kRing.seq, totem::NodeList(ring.at(1).config.nodes), {}};
+    ring.send(1, 1, encode(ring.pool(), join));
+    ring.run(2 * kTimeout);
+    EXPECT_EQ(ring.excluded(1), Nodes{});
+}
+
 TEST(Exclusion, IsOffWhenSwitchedOffOrAMemberHasOtherSettings) {
     Ring off(3, 0ms);
     Ring mixed(3);
