@@ -19,7 +19,7 @@ constexpr milliseconds kSlowMemberWait{100};
 // For its Hello, and then for its proposal.
 constexpr Duration kSilentMemberWait = milliseconds{200 + 300};
 constexpr Duration kSilentDonorWait = seconds{2};
-// "Traffic leaves a failing path within tens of milliseconds."
+// Traffic leaves a failing path at the latest when it has missed one regular round of heartbeats.
 constexpr milliseconds kPathFailover{100};
 // The simulated administrator ends a conflict within this time.
 constexpr Duration kChoiceOfSide = seconds{7};

@@ -15,6 +15,10 @@ class HeartbeatBudget {
   public:
     // From then on, the bucket holds a whole round.
     [[nodiscard]] Instant available_at() const { return full_at_ - kRefill * (kRounds - 1); }
+    // It holds more than the rounds that are kept for a path that has missed one.
+    [[nodiscard]] bool has_spare(Instant now) const {
+        return now >= available_at() + kRefill * kReserve;
+    }
     // Takes a round, or one of its `shares`. False: the bucket is empty.
     [[nodiscard]] bool take(Instant now, std::size_t shares = 1) {
         if (now < available_at()) {
@@ -26,6 +30,7 @@ class HeartbeatBudget {
 
   private:
     static constexpr int kRounds = 16;
+    static constexpr int kReserve = 4;
     static constexpr Duration kRefill = std::chrono::seconds{1};  // for one round
 
     Instant full_at_{};

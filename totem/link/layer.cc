@@ -72,7 +72,7 @@ void Layer::reconfigure(Instant now, const Config& config, Effects& out) {
 void Layer::on_interface(Instant now, const LinkChange& change, Effects& out) {
     if (const auto network = settings_.config.index_of(change.link)) {
         settings_.config.networks[*network].up = change.up;
-        prober_.suspect(true);
+        prober_.suspect(now, true);
         const std::size_t first = out.changes.size();
         for (Peer& peer : peers_) {
             update(now, peer, false, out);
@@ -353,7 +353,7 @@ bool Layer::on_heartbeat(Instant now, Peer& peer, std::size_t network, const Hea
     const bool was_silent = peer.silent();
     if (peer.on_heartbeat(now, network, heartbeat) &&
         (heartbeat.urgent || (first_contact && was_silent))) {
-        prober_.suspect(false);
+        prober_.suspect(now, false);
     }
     leases_.on_report(now, heartbeat.origin, heartbeat.lease, out.datagrams);
     if (!heartbeat.contact) {
@@ -377,7 +377,7 @@ bool Layer::on_heartbeat(Instant now, Peer& peer, std::size_t network, const Hea
 
 void Layer::suspect(Instant now) {
     if (round_at_) {
-        prober_.suspect(true);
+        prober_.suspect(now, true);
         round_at_ = std::min(*round_at_, std::max(now, prober_.next_round(true)));
     }
 }

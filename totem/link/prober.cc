@@ -13,8 +13,9 @@ Datagram datagram_of(LinkId link, NodeId to, FrameRef frame) {
 
 }  // namespace
 
-void Prober::suspect(bool ask_peers) {
-    if (slow_) {
+// Jitter raises false alarms all the time. They must leave enough to report a real fault at once.
+void Prober::suspect(Instant now, bool ask_peers) {
+    if (slow_ || !budget_.has_spare(now)) {
         return;
     }
     suspected_ = true;

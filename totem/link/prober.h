@@ -23,9 +23,9 @@ class Prober {
     Prober(const Settings& settings, ContactTable& table, Leases& leases, FramePool& pool)
         : settings_(&settings), table_(&table), leases_(&leases), pool_(&pool) {}
 
-    // The ring has lost a frame: send a round with probes as soon as the budget allows.
+    // The ring may have lost a frame: send a round with probes early, if the budget can spare it.
     // `ask_peers` makes the peers do the same, which tests the other direction.
-    void suspect(bool ask_peers);
+    void suspect(Instant now, bool ask_peers);
     // If all peers answer slowly, early rounds tell nothing sooner, and may be what fills the
     // queues.
     void set_slow(bool slow) noexcept { slow_ = slow; }
