@@ -157,8 +157,10 @@ void FileReplies::check_refusal(const FileAnswered& event, const Request& reques
     const bool writable = lets_writers_wait(replica.status);
     const bool full = replica.status.obstacle == Obstacle::kDiskFull;
     const Duration waited = event.where.at - request.asked;
-    const bool early =
-        writable && waited < kTimeoutLeast && daemons_[event.where.node].jumped_at < request.asked;
+    // The step that refuses a write on a read-only node may also end that state.
+    const bool at_once = request.read_only && waited == Duration{};
+    const bool early = writable && !at_once && waited < kTimeoutLeast &&
+                       daemons_[event.where.node].jumped_at < request.asked;
     const std::string after = " after " + text(waited) + ", with the status \"" +
                               cfs::to_string(replica.status.obstacle) + "\"";
     if (request.read_only && !writable &&

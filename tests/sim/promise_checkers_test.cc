@@ -254,6 +254,18 @@ TEST(FileReplies, AnErrorHasTheCauseThatItNames) {
     EXPECT_EQ(refused(Obstacle::kNone, {}, Refusal::kBusy), "S26");
 }
 
+TEST(FileReplies, OnlyAWriteThatFoundTheNodeReadOnlyIsRefusedAtOnce) {
+    for (const Obstacle found : {Obstacle::kNoQuorum, Obstacle::kExchange}) {
+        Cluster cluster;
+        cluster.check_files<FileReplies>();
+        cluster.status(0, found);
+        cluster.ask(0);
+        cluster.status(0, Obstacle::kExchange);
+        cluster.answer(0, Refusal::kNotWritable);
+        EXPECT_EQ(cluster.verdict(), found == Obstacle::kExchange ? "S26" : "");
+    }
+}
+
 TEST(FileReplies, ANodeWithoutQuorumTakesNoWrites) {
     for (const Obstacle obstacle : {Obstacle::kNoQuorum, Obstacle::kExchange}) {
         Cluster cluster;
