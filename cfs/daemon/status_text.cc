@@ -88,8 +88,8 @@ std::string text_of(const Notice& notice, const Words& words) {
             return "a change was given up: it timed out, and may or may not take effect";
         case Kind::kOverridden:
             return fmt::format(
-                "the side of {} wrote under an override, and was kept. That changed {} files on "
-                "this node",
+                "a side that wrote under an override was kept. Its files, fetched from {}, changed "
+                "{} files on this node",
                 who, notice.number);
         case Kind::kVerdict:
             return notice.node == totem::kNoNode ? "no side is kept yet"

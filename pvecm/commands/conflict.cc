@@ -147,7 +147,7 @@ int show(Run& run) {
     Json json{{"sides", Json::array()}, {"differences", Json::array()}, {"saved", Json::array()}};
     std::string text = run.status.saved.empty()
                            ? "There is no conflict.\n"
-                           : "No side has to be chosen. These changes were saved aside:\n";
+                           : "No side has to be chosen. The changes below were saved.\n";
     if (!run.status.sides.empty()) {
         const auto files = compare_sides(run.cfsd, run.status);
         if (!files) {
