@@ -166,6 +166,21 @@ TEST(Diverged, TheLoserIsWritableOnlyWithItsChangesSaved) {
     EXPECT_EQ(site.saved(2), 1U);
 }
 
+// A loser promises before it has the kept files, so the opening proves no second copy of them.
+TEST(Diverged, TheKeptFilesAreDurableOnlyWhenAQuorumHasThem) {
+    Site site;
+    site.make_conflict();
+    site.node(1).disk_stuck = true;
+    site.keep(3, NodeId{3});
+    for (int i = 0; i < 5000 && !site.replica(3).writable(); ++i) {
+        static_cast<void>(site.act(0) || site.next_instant(site.now + 10ms));
+    }
+    ASSERT_TRUE(site.replica(3).writable());
+    EXPECT_EQ(site.replica(3).durable_version(), 0U);
+    site.run(10s);
+    EXPECT_EQ(site.replica(3).durable_version(), site.replica(3).snapshot().version());
+}
+
 TEST(Diverged, AChoiceDoesNotCoverWritesThatCameAfterIt) {
     Site site;
     site.make_conflict();

@@ -3,6 +3,7 @@
 // Readers see a change before that. What leaves the replica for good must wait for it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -16,7 +17,9 @@ class DurableVersion {
     void follow(const Epoch& epoch, std::uint64_t version) {
         // One mark at a time: under steady writes the latest operation is never durable.
         pass_mark(epoch);
-        mark_ = mark_.value_or(Mark{epoch.applied(), version});
+        // A loser promises before it has the parent. Its report of an operation proves that it has.
+        const std::uint64_t first = epoch.proposal().yielding.empty() ? 0 : 1;
+        mark_ = mark_.value_or(Mark{std::max(epoch.applied(), first), version});
         pass_mark(epoch);
     }
     void end_epoch() { *this = {}; }
