@@ -23,7 +23,7 @@ bool is_forced_after(const Standing& later, const Standing& earlier) {
     return !later.is_draft() && !is_forked_from(earlier, later) &&
            later.file.version > earlier.file.version &&
            confirmed_for(later, earlier) >= earlier.confirmed.version &&
-           !(earlier.is_edited() && earlier.is_draft());
+           (earlier.committed || !(earlier.is_edited() && earlier.is_draft()));
 }
 
 }  // namespace

@@ -32,6 +32,17 @@ TEST_F(Forced, NodesThatWereOffTakeTheFileAndConfirmIt) {
     EXPECT_EQ(hosts[3].record.value_or(Confirmed{}).file.version, 2U);
 }
 
+// cfsd had installed version 2 everywhere, but no majority had confirmed it yet.
+TEST_F(Forced, ANodeThatWasOffTakesTheFileInPlaceOfACommittedOne) {
+    only_3_survives();
+    load({3}, file(3, {1, 2, 3, 4}));
+    rejoin::Setup committed = file(2);
+    committed.committed = true;
+    start(1, committed);
+    run(5s);
+    EXPECT_EQ(version(1), 3U);
+}
+
 TEST_F(Forced, AnEditOfOptionsTravelsAlsoAfterARestartWithoutQuorum) {
     cut_3();
     only_3_survives();
