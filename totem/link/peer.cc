@@ -57,7 +57,13 @@ void Peer::reconfigure(Instant now) {
     for (const Network& network : networks()) {
         const auto old = std::ranges::find(paths_, network.id, &Path::link);
         if (old != paths_.end()) {
-            paths.push_back(*old);
+            // On one network, late and lost beacons were no fault. They must not become one now.
+            PathMonitor& multicast = paths.emplace_back(*old).multicast;
+            if (paths_.size() == 1 && networks().size() > 1 && multicast.fault() != Fault::kNone &&
+                multicast.fault() != Fault::kDead) {
+                multicast = {};
+                multicast.restart(newest_round_ + 1);
+            }
             continue;
         }
         Path& path = paths.emplace_back();

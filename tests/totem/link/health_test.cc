@@ -193,6 +193,25 @@ TEST(Health, AnInterfaceThatIsDownIsNamedAtBothEnds) {
     EXPECT_EQ(fabric.path(2, 1, 1).out.fault, Fault::kInterfaceDown);
 }
 
+// On one network, lost beacons are no fault.
+TEST(Health, ANewNetworkBringsUpNoOldLossOfBeacons) {
+    Fabric fabric(2, 1, true);
+    fabric.form_ring(true);
+    fabric.settle();
+    Dice dice;
+    fabric.delay_of = dropping([&](const Packet& p) { return p.multicast && dice.below(3) == 0; });
+    fabric.run(10s);
+    fabric.delay_of = dropping(nothing);
+    fabric.run(1s);
+    ASSERT_EQ(fabric.path(1, 2, 0).in.fault, Fault::kNone);
+    fabric.at(1).config.networks.push_back({LinkId{1}});
+    fabric.step(1, [&](auto& layer, auto& out) {
+        layer.reconfigure(fabric.now(), fabric.at(1).config, out);
+    });
+    fabric.run(400ms);
+    EXPECT_EQ(fabric.path(1, 2, 0).in.fault, Fault::kNone);
+}
+
 TEST(Health, ANetworkIsAddedAndRemovedOneNodeAtATime) {
     Fabric fabric(2, 1, true);
     fabric.form_ring(true);
