@@ -55,6 +55,7 @@ bool ConfigInstalls::builds_on(std::uint32_t edit, std::uint32_t earlier) const 
 }
 
 void ConfigInstalls::check_installed(const ConfigStep& event) {
+    replaced_by_cfsd_.emplace(event.before.edit, event.file.edit);
     if (event.file.version < event.before.version) {
         violate(event.where, "K8",
                 "cfsd has replaced version " + std::to_string(event.before.version) + " by " +
@@ -82,7 +83,8 @@ void ConfigInstalls::check_fetched(const ConfigStep& event) {
     }
     const std::uint32_t replaced = event.before.edit;
     if (!event.saved && overridden_.contains(replaced) && node.file.edit == replaced &&
-        !builds_on(event.file.edit, replaced)) {
+        !builds_on(event.file.edit, replaced) &&
+        !replaced_by_cfsd_.contains({replaced, event.file.edit})) {
         violate(event.where, "K8", "a fetched file has replaced an edit, and left no copy of it");
     }
 }

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/trace/checker.h"
@@ -43,6 +44,7 @@ class ConfigInstalls : public Checker {
     std::map<std::uint32_t, std::uint32_t> parents_;
     std::map<std::uint32_t, NodeMask> loaded_by_;  // at any time
     std::set<std::uint32_t> overridden_;
+    std::set<std::pair<std::uint32_t, std::uint32_t>> replaced_by_cfsd_;  // which, and by which
 };
 
 }  // namespace sim

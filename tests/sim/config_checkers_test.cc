@@ -169,6 +169,15 @@ TEST_F(Installs, SaveADiscardedEdit) {
     EXPECT_EQ(property(), "K8");
 }
 
+TEST_F(Installs, NeedNoCopyOfAnEditThatCfsdHasReplacedByThatFile) {
+    checker.on(ConfigStep{at(0), Step::kWritten, file(2, 1), file(1, 1), true});
+    checker.on(ConfigStep{at(2), Step::kWritten, file(4, 1), file(1, 1)});
+    checker.on(ConfigLoaded{at(1), file(2, 1)});
+    checker.on(ConfigStep{at(0), Step::kInstalled, file(4, 1), file(2, 1)});
+    checker.on(ConfigStep{at(1), Step::kFetched, file(4, 1), file(2, 1)});
+    EXPECT_EQ(property(), "");
+}
+
 class Keepers : public Steps {
   public:
     // Node 2 runs `other`, and node 1 boots behind a port that forwards after `late`.
