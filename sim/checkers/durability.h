@@ -27,6 +27,11 @@ class Durability : public Checker {
         std::uint64_t& durable = files_[event.where.node].durable;
         durable = std::max(durable, event.ring_seq);
     }
+    void on(const QuorumInput& event) override {
+        if (event.kind == QuorumInput::Kind::kClockJump) {
+            files_[event.where.node].busy_since -= std::chrono::milliseconds{event.value};
+        }
+    }
     void on(const Spoke& event) override {
         if (event.kind == static_cast<std::uint8_t>(totem::FrameType::kCommitToken)) {
             check(event.where, event.ring, "sent a commit token of");

@@ -261,7 +261,10 @@ void SimNode::heal(Instant now) {
 }
 
 void SimNode::jump_clock(Instant now, Duration ahead) {
-    world_.recorder.publish(QuorumInput{{now, index_, life_}, QuorumInput::Kind::kClockJump});
+    world_.recorder.publish(
+        QuorumInput{{now, index_, life_},
+                    QuorumInput::Kind::kClockJump,
+                    static_cast<std::uint32_t>(ahead / std::chrono::milliseconds{1})});
     clock_.jump(now, ahead);
     armed_.reset();
     arm();
