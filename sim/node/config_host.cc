@@ -40,7 +40,8 @@ bool ConfigHost::store(const std::string& text) {
     }
     on_disk_ = text;
     in_memory_.reset();
-    if (!delays_syncs_) {
+    // pvecm add syncs a node's first file itself.
+    if (!delays_syncs_ || (config_in(synced_, world_.options).listed & mask_of(node_)) == 0) {
         sync();
     }
     return true;
