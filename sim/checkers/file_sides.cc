@@ -1,6 +1,8 @@
 #include "sim/checkers/file_sides.h"
 
 #include <algorithm>
+#include <iterator>
+#include <set>
 #include <string>
 
 #include "sim/trace/side_rule.h"
@@ -15,7 +17,11 @@ bool repeats_epoch(const FileLedger& ledger, FileLedger::Ref a, FileLedger::Ref 
         const std::vector<FileLedger::Ref> steps = ledger.side(own, other);
         return !steps.empty() && ledger.former_holders(steps.back()) != 0;
     };
-    return ledger.step(a).place.position.epoch == ledger.step(b).place.position.epoch &&
+    const auto epoch = [&](FileLedger::Ref ref) { return ledger.step(ref).place.position.epoch; };
+    std::set<std::uint64_t> epochs{epoch(a)};
+    std::ranges::transform(ledger.side(a, b), std::inserter(epochs, epochs.end()), epoch);
+    const auto repeated = [&](FileLedger::Ref ref) { return epochs.contains(epoch(ref)); };
+    return (repeated(b) || std::ranges::any_of(ledger.side(b, a), repeated)) &&
            (lost_disk(a, b) || lost_disk(b, a));
 }
 
