@@ -226,6 +226,10 @@ void draw_contact_options(Options& options) {
     do {
         options.lasting_cuts = draw_cuts(draws, options.core);
     } while (!connects(graph_with(options.nodes, options.lasting_cuts), options.core));
+    // Relays multiply a flood's large window. That needs the socket buffer which totemd asks for.
+    if (options.flood) {
+        options.host.socket_bytes = std::max(options.host.socket_bytes, std::size_t{16} << 20U);
+    }
 }
 
 void draw_partitions(const Options& options, Schedule& schedule) {
