@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <compare>
 #include <limits>
+#include <utility>
 
 #include "totem/core/mutant.h"
 
@@ -151,7 +152,19 @@ NetworkSet Router::next_of(NetworkSet set, std::size_t& last) const {
 
 // ---- sending ------------------------------------------------------------------------------------
 
+// With an even number of frames in each visit of the token, a message would take the same network
+// each time. So each visit begins its retransmissions on the next one.
+void Router::vary_retransmission(const Datagram& datagram) {
+    if (datagram.retransmits && !std::exchange(retransmitted_, true)) {
+        last_data_ = ++retransmitting_visits_ % settings_->config.networks.size();
+        for (Route& route : routes_) {
+            route.last_data = last_data_;
+        }
+    }
+}
+
 void Router::send_data(const Datagram& datagram, std::vector<Datagram>& out) {
+    vary_retransmission(datagram);
     // With udpu a frame for all nodes is a copy per node, so none need go over a bad path.
     const bool per_node = !reaches_all_ && !settings_->config.multicast;
     const NetworkSet next = next_of(for_data_, last_data_);
@@ -164,6 +177,7 @@ void Router::send_data(const Datagram& datagram, std::vector<Datagram>& out) {
 
 void Router::resend_in_pieces(const Datagram& datagram, const DataHeader& header,
                               std::vector<Datagram>& out) {
+    vary_retransmission(datagram);
     std::vector<Datagram> pieces;
     fragmenter_.resend(datagram, header, smallest_limit_, pieces);
     const auto send_if_member = [&](Route& route, const Datagram& piece) {
@@ -190,6 +204,7 @@ void Router::send_control(const Datagram& datagram, std::vector<Datagram>& out) 
 }
 
 void Router::send_token(const Datagram& datagram, std::vector<Datagram>& out) {
+    retransmitted_ = false;
     const Route* route = find(datagram.to);
     if (route == nullptr || route->flood) {
         send_everywhere(datagram, out);

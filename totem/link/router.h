@@ -70,6 +70,7 @@ class Router {
     // The network of `set` after `last`, which is updated; all of them with Config::on_all_best.
     [[nodiscard]] NetworkSet next_of(NetworkSet set, std::size_t& last) const;
     // Sends a frame for all nodes on `networks`, and copies to the nodes that it will not reach.
+    void vary_retransmission(const Datagram& datagram);
     void send_group(const Datagram& datagram, NetworkSet networks, std::vector<Datagram>& out);
     void send_to(const Route& route, const Datagram& datagram, NetworkSet networks,
                  std::vector<Datagram>& out);
@@ -86,6 +87,8 @@ class Router {
     bool any_by_pings_ = false;
     std::size_t smallest_limit_ = 0;
     std::size_t last_data_ = 0;
+    std::size_t retransmitting_visits_ = 0;
+    bool retransmitted_ = false;  // in this visit of the token
     std::size_t last_token_ = 0;
     std::size_t last_envelope_ = 0;
 };

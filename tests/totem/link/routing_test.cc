@@ -74,6 +74,34 @@ TEST(Routing, DataAlternatesOverHealthyNetworks) {
     }
 }
 
+// A path may lose only large frames, and no heartbeat.
+TEST(Routing, AMessageThatIsRequestedAgainAndAgainTriesEachNetwork) {
+    for (std::uint32_t each_visit = 1; each_visit <= 4; ++each_visit) {
+        Fabric fabric(3, 2);
+        fabric.settle();
+        fabric.delay_of = dropping([](const Packet& p) { return p.of_ring() && p.network == 1; });
+        for (std::uint32_t visit = 1; visit <= 2; ++visit) {
+            for (std::uint32_t seq = 1; seq <= each_visit; ++seq) {
+                fabric.step(1, [&](auto& layer, auto& out) {
+                    const totem::Datagram again{.body = fabric.data(seq),
+                                                .retransmits = totem::Seq{seq}};
+                    layer.send(fabric.now(), again, out);
+                });
+            }
+            fabric.send(1, 2, fabric.token(visit, each_visit));
+        }
+        fabric.run(1ms);
+        for (std::uint32_t seq = 1; seq <= each_visit; ++seq) {
+            EXPECT_TRUE(std::ranges::any_of(fabric.at(3).frames,
+                                            [&](const totem::Received& got) {
+                                                return std::ranges::equal(got.frame.bytes(),
+                                                                          fabric.data(seq).bytes());
+                                            }))
+                << seq << " of " << each_visit;
+        }
+    }
+}
+
 void prefer_network_one(Fabric& fabric, unsigned node) {
     fabric.at(node).config.networks[1].priority = 2;
     fabric.step(node, [&](auto& layer, auto& out) {
