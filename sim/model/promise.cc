@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <span>
 #include <variant>
 
 #include "sim/model/graph.h"
@@ -102,7 +103,10 @@ class Promises {
         return spares_a_network(filter.paths.network) ? other_network() : bridged();
     }
     Promise operator()(const fault::Mtu& mtu) const {
-        return spares_a_network(mtu.paths.network) ? other_network() : bridged();
+        // Traffic leaves a preferred network only when probes have found its small MTU.
+        return spares_a_network(mtu.paths.network) && !is_preferred(*mtu.paths.network)
+                   ? other_network()
+                   : bridged();
     }
     Promise operator()(const fault::Loss& loss) const {
         if (spares_a_network(loss.paths.network)) {
@@ -196,6 +200,10 @@ class Promises {
     [[nodiscard]] bool has_lease() const { return fast_ && !has_device() && !options_->two_node; }
     [[nodiscard]] bool spares_a_network(fault::Network network) const {
         return network && options_->networks.count > 1;
+    }
+    [[nodiscard]] bool is_preferred(std::uint32_t network) const {
+        const auto all = std::span(options_->networks.priorities).first(options_->networks.count);
+        return std::ranges::count_if(all, [&](auto each) { return each >= all[network]; }) == 1;
     }
     [[nodiscard]] bool is_stall() const { return fast_ && lasts_ < contact_ * 4 / 5; }
     // The node if these are all the paths from or to one node, or else none.
