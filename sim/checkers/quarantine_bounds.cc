@@ -53,14 +53,34 @@ NodeMask QuarantineBounds::find_witnesses(std::uint32_t peer) const {
     return majority(near) && truth_.paused == 0 && !options_.wait_for_all ? near : 0;
 }
 
+// A heartbeat from before a change of the cuts can be answered after it. That is contact too, even
+// with a peer that stays out.
+void QuarantineBounds::note_crossing_echoes(Graph before) {
+    for (std::size_t index = 0; index < before.size(); ++index) {
+        before[index] |= truth_.graph[index];
+    }
+    for (std::uint32_t index = 0; index < options_.nodes && !before.empty(); ++index) {
+        Peer& peer = peers_[index];
+        if (peer.out && peer.out_at < now_ &&
+            majority(components_of(before, truth_.alive & ~truth_.paused)[index])) {
+            peer.out_at_latest = now_;
+            ++peer.most.breaks;
+        }
+    }
+}
+
 void QuarantineBounds::change(const Truth& truth, NodeMask started) {
     const NodeMask stopped = truth_.alive & ~truth.alive;
+    const Graph before = truth_.graph;
     truth_ = truth;
     trip_ = near_trip_ + 2 * std::ranges::max(truth.delay);
     components_ = components_of(truth.graph, truth.alive & ~truth.paused & ~truth.lossy);
     for (std::uint32_t index = 0; index < options_.nodes; ++index) {
         change_peer(index, started);
         change_witnesses(index, started | (stopped & ~mask_of(index)));
+    }
+    if (before != truth.graph) {
+        note_crossing_echoes(before);
     }
 }
 
@@ -156,8 +176,9 @@ void QuarantineBounds::judge_most(std::uint32_t index, bool blamed) {
     Peer& peer = peers_[index];
     Bucket& bucket = peer.most;
     const bool lossy = (truth_.lossy & mask_of(index)) != 0;
-    const bool gone =
-        peer.out && !lossy && now_ - peer.out_at > kTimeoutsUntilGone * timeout_ + 2 * unit_;
+    const bool gone = peer.out && !lossy &&
+                      now_ - std::max(peer.out_at, peer.out_at_latest) >
+                          kTimeoutsUntilGone * timeout_ + 2 * unit_;
     bucket.breaks = std::min(bucket.breaks + (lossy ? 1 : 0), 2);
     bucket.overflowed =
         bucket.overflowed || (blamed && bucket.breaks > 1 && bucket.level == 2 * timeout_);

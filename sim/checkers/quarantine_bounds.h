@@ -63,7 +63,8 @@ class QuarantineBounds {
         bool measured = false;  // all witnesses have seen the last return
         NodeMask witnesses = 0;
         Instant out_at{};
-        Instant silent_from{};  // at the earliest; a short return may not be noticed
+        Instant out_at_latest{};  // if an echo has crossed a change of the cuts
+        Instant silent_from{};    // at the earliest; a short return may not be noticed
         std::optional<Instant> blamed_at;
         Instant disturbed_at{};
         Instant disturbed_from{};
@@ -76,6 +77,7 @@ class QuarantineBounds {
     void follow_most(std::uint32_t index, Duration time);
     void judge_most(std::uint32_t index, bool blamed);
     void follow_least(std::uint32_t index, Duration time);
+    void note_crossing_echoes(Graph before);
     void change_peer(std::uint32_t index, NodeMask started);
     void change_witnesses(std::uint32_t index, NodeMask started);
     [[nodiscard]] bool linked(std::uint32_t node, NodeMask others) const;
