@@ -39,10 +39,13 @@ void BacklogTiming::Content::follow(const cfs::Batch& batch) {
     saved += batch.aside ? 1 : 0;
 }
 
-// Before a node is writable, it may not know that all members can settle a lost backlog.
+// Before a node is writable, it may not know that all members can settle a lost backlog. Nor does
+// it know that of a member which has not answered since this cfsd started.
 void BacklogTiming::on(const FileStatus& event) {
     Node& node = nodes_[event.where.node];
-    const bool writable = event.status->obstacle == cfs::Obstacle::kNone;
+    const cfs::Status& status = *event.status;
+    const bool writable = status.obstacle == cfs::Obstacle::kNone &&
+                          (status.current_format || status.synced.size() == status.members.size());
     if (std::exchange(node.writable, writable) != writable) {
         node.free_at = event.where.at;
     }

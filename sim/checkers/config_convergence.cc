@@ -27,7 +27,11 @@ void ConfigConvergence::on(const ConfigLoaded& event) {
 bool ConfigConvergence::runs_unconfirmed() const {
     const std::uint32_t last = confirmed_by_.empty() ? 1 : confirmed_by_.rbegin()->first.first;
     return std::ranges::any_of(nodes_, [&](const Node& node) {
-        return node.version >= last && !confirmed_by_.contains({node.version, node.file});
+        const auto is_twin = [&node](const auto& each) {
+            return each.first.first == node.version && each.first.second != node.file;
+        };
+        return node.version >= last && (!confirmed_by_.contains({node.version, node.file}) ||
+                                        std::ranges::any_of(confirmed_by_, is_twin));
     });
 }
 
