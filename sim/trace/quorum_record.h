@@ -23,7 +23,7 @@ struct QuorumInput {
         kOverride,     // value = the expected votes that an administrator asks for
         kCancelWait,   // an administrator cancels wait_for_all
         kLeave,        // the daemon begins to stop, with allow_downscale
-        kClockJump,    // its timers may expire early
+        kClockJump,    // value = by how many ms; its timers may expire early
         kDeviceVote,   // value = 1 if its device votes for it from now on
         kVoteExpired,  // it is paused, and the arbiter has stopped waiting for it
         // In the config profiles; value = the version, unless noted.
