@@ -259,8 +259,12 @@ class Cluster(move_cluster.MoveTest):
     def wait_whole(self):
         lab = self.lab
         for node in 1, 2:
-            wait_for("three votes on node%d" % node, lambda: re.search(
-                r"(?s)Total votes: +3.* A,V,NMW.* A,V,NMW", lab.tool(node, "corosync-quorumtool", "-s")), 90)
+            try:
+                wait_for("three votes on node%d" % node, lambda: re.search(
+                    r"(?s)Total votes: +3.* A,V,NMW.* A,V,NMW", lab.tool(node, "corosync-quorumtool", "-s")), 90)
+            except AssertionError as error:
+                journals = [lab.shell(each, "journalctl -n 60 _PID=1 + _COMM=corosync-qdevic") for each in (1, 2)]
+                self.fail("\n".join([str(error), lab.tool(node, "corosync-quorumtool", "-s"), *journals]))
             wait_for("Pacemaker on node%d" % node, lambda: re.search(
                 r"(?s)Online: \[ node1 node2 \].*job.*Started", lab.run(node, "crm_mon", "-1", check=False)), 120)
 
