@@ -103,10 +103,13 @@ class Promises {
         return spares_a_network(filter.paths.network) ? other_network() : bridged();
     }
     Promise operator()(const fault::Mtu& mtu) const {
-        // Traffic leaves a preferred network only when probes have found its small MTU.
-        return spares_a_network(mtu.paths.network) && !is_preferred(*mtu.paths.network)
-                   ? other_network()
-                   : bridged();
+        if (!spares_a_network(mtu.paths.network)) {
+            return bridged();
+        }
+        // Traffic leaves a preferred network after two lost probes, which may be ten rounds apart.
+        const Duration probing = 22 * heartbeat_interval(*options_);
+        return is_preferred(*mtu.paths.network) ? masked(probing, probing + contact_ / 2)
+                                                : other_network();
     }
     Promise operator()(const fault::Loss& loss) const {
         if (spares_a_network(loss.paths.network)) {
