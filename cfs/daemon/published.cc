@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "cfs/core/deferred/may_defer.h"
+#include "cfs/core/replica/quorum_check.h"
 #include "cfs/daemon/instants.h"
 
 namespace cfs {
@@ -129,9 +130,9 @@ void Published::publish(Status status) {
         writes_.on_answer(clock_now(), 0, false);
     }
     if (!exchange) {
-        writable_ = status.obstacle == Obstacle::kNone || status.obstacle == Obstacle::kDiskFull;
+        writable_ = shows_quorum(status);
     }
-    accepting_ = exchange || writable_ || status.holding;
+    accepting_ = takes_writes(status) || status.obstacle == Obstacle::kDiskFull;
     status_ = std::move(status);
 }
 

@@ -299,9 +299,8 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
 // As cfs/daemon/published.cc: an exchange leaves the modes as they were.
 void CfsProgram::watch_modes(const Where& where) {
     const cfs::Status& status = member_->replica().status();
-    const cfs::Obstacle obstacle = status.obstacle;
     if (!status.keeps_modes()) {
-        writable_ = obstacle == cfs::Obstacle::kNone || obstacle == cfs::Obstacle::kDiskFull;
+        writable_ = cfs::shows_quorum(status);
     }
     const Instant end = writable_ ? member_->client().lease_end() : Instant{};
     accepting_ = cfs::takes_writes(status);

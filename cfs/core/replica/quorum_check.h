@@ -17,6 +17,13 @@ inline constexpr std::chrono::seconds kQuorumCheckWaitMax{10};
     return status.obstacle == Obstacle::kNone || status.keeps_modes() || status.holding;
 }
 
+// What the modes show outside an exchange. A member with a full disk leaves the group, and would
+// not learn of a loss of quorum.
+[[nodiscard]] inline bool shows_quorum(const Status& status) noexcept {
+    return status.obstacle == Obstacle::kNone ||
+           (status.obstacle == Obstacle::kDiskFull && status.local);
+}
+
 // `writable` is what the modes show, and `accepting` is takes_writes().
 [[nodiscard]] constexpr bool quorum_check_waits(bool writable, bool accepting,
                                                 std::chrono::nanoseconds waited) noexcept {

@@ -73,9 +73,9 @@ TEST_F(PublishedTest, WhatRefusesDoesSoAtOnceAlsoAfterAnExchange) {
     }
 }
 
-// The replica says ENOSPC.
+// The replica says ENOSPC. It has left the group, so it cannot vouch for quorum.
 TEST_F(PublishedTest, OfAFullDiskTheReplicaTells) {
-    EXPECT_EQ(after(Obstacle::kDiskFull), (Seen{true, true}));
+    EXPECT_EQ(after(Obstacle::kDiskFull), (Seen{false, true}));
 }
 
 }  // namespace
