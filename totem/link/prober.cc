@@ -13,9 +13,10 @@ Datagram datagram_of(LinkId link, NodeId to, FrameRef frame) {
 
 }  // namespace
 
-// Jitter raises false alarms all the time. They must leave enough to report a real fault at once.
+// On several networks, jitter raises false alarms all the time. They must leave enough to report a
+// real fault at once.
 void Prober::suspect(Instant now, bool ask_peers) {
-    if (slow_ || !budget_.has_spare(now)) {
+    if (slow_ || (settings_->config.redundant() && !budget_.has_spare(now))) {
         return;
     }
     suspected_ = true;
