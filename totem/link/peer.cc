@@ -60,7 +60,7 @@ void Peer::reconfigure(Instant now) {
             // On one network, late and lost beacons were no fault. They must not become one now.
             PathMonitor& multicast = paths.emplace_back(*old).multicast;
             if (paths_.size() == 1 && networks().size() > 1 && multicast.fault() != Fault::kNone &&
-                multicast.fault() != Fault::kDead) {
+                !old->only_multicast_dead) {
                 multicast = {};
                 multicast.restart(newest_round_ + 1);
             }
