@@ -436,7 +436,7 @@ class Overload(Cluster):
         old = self.measure("0.5.0")
         overload.remove_release(self.guests[0])
         new = self.measure("this build")
-        self.assertGreater(old["swapped KiB"], 0)
+        self.assertGreater(old["major faults"], 10)  # its pages may all be back by now
         self.assertEqual(new["swapped KiB"], 0)
         self.assertLess(new["major faults"], old["major faults"] / 10)
         self.guests[0].run("grep -x 5000 /sys/fs/cgroup/cfsd.service/cpu.weight")
