@@ -5,7 +5,7 @@ quorate_shell(totem_daemon_lib
     state/key_ring.cc link_config.cc report/link_watch.cc report/notice_text.cc state/number_store.cc options.cc report/pause_report.cc
     report/network_status.cc report/path_statistics.cc report/path_text.cc preflight.cc
     reloader.cc report/resource_monitor.cc state/ring_number_memo.cc report/ring_watch.cc services.cc slow_work.cc report/statistics.cc
-    ipc_services.cc shared_buffers.cc state/disk_thread.cc state/config_sync.cc
+    ipc_services.cc shared_buffers.cc state/disk_thread.cc state/config_sync.cc state/host_facts.cc
     fetched_config.cc rejoin_agent.cc report/rejoin_text.cc
     knet_setup.cc report/knet_statistics.cc
     diagnosis_agent.cc state/records_store.cc report/timers_text.cc report/knet_paths.cc start_check.cc

@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
-#include <unistd.h>
 #include <utility>
 
 #include <boost/asio/post.hpp>
@@ -43,7 +42,8 @@ reconfig::rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
     return listed;
 }
 
-reconfig::rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& line) {
+reconfig::rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& line,
+                                 const HostFacts& host) {
     const auto device = vote_options(configuration).device;
     const config::ResolvedConfig& resolved = configuration.resolved;
     reconfig::rejoin::Setup setup{
@@ -54,7 +54,7 @@ reconfig::rejoin::Setup setup_of(const Configuration& configuration, const Comma
         .text = configuration.text,
         .nodes = {},
         .device_votes = device ? device->votes : 0,
-        .managed = uses_cfsd(line)};
+        .managed = host.latest().uses_cfsd};
     const config::TieBreaker tie = config::requested_tie_breaker(configuration.cluster.quorum);
     setup.tie_breaker = {static_cast<votequorum::TieBreaker::Kind>(tie.kind), tie.nodes};
     const auto committed = process::read_file(host::committed_path(line.config_path()));
@@ -76,7 +76,9 @@ reconfig::rejoin::Setup setup_of(const Configuration& configuration, const Comma
 RejoinAgent::RejoinAgent(const Parts& parts, OnInstalled on_installed)
     : parts_(parts),
       on_installed_(std::move(on_installed)),
-      core_(setup_of(parts.configuration, parts.command_line), read_origin(), random_seed()),
+      facts_(parts.command_line, [this] { boost::asio::post(parts_.io, [this] { step({}); }); }),
+      core_(setup_of(parts.configuration, parts.command_line, facts_), read_origin(),
+            random_seed()),
       // A confirmation is only recorded beside a synced file.
       sync_(parts.io, parts.command_line.config_path(), core_.standing().confirmed,
             std::bind_front(&RejoinAgent::on_synced, this)),
@@ -133,7 +135,7 @@ std::vector<net::LinkConfig> RejoinAgent::links(const config::ResolvedConfig& re
 
 void RejoinAgent::configure() {
     running_ = true;
-    reconfig::rejoin::Setup setup = setup_of(parts_.configuration, parts_.command_line);
+    reconfig::rejoin::Setup setup = setup_of(parts_.configuration, parts_.command_line, facts_);
     setup.synced_version = sync_.follow(setup);
     core_.reconfigure(std::move(setup));
     step({});
@@ -220,7 +222,7 @@ bool RejoinAgent::intercept(LinkId link, const net::IpAddress& source,
 
 bool RejoinAgent::reload_waits(const Configuration& next) const {
     return reconfig::rejoin::reload_waits(
-        core_.setup(), setup_of(next, parts_.command_line),
+        core_.setup(), setup_of(next, parts_.command_line, facts_),
         reconfig::rejoin::ring_state_of(core_.setup(), parts_.services.ring_services()));
 }
 
@@ -229,7 +231,8 @@ void RejoinAgent::step(reconfig::rejoin::Effects effects) {
         return;
     }
     // cfsd may start for the first time after totemd, or give way to pmxcfs.
-    if (core_.setup().managed != uses_cfsd(parts_.command_line)) {
+    const HostFacts::Facts facts = facts_.latest();
+    if (core_.setup().managed != facts.uses_cfsd) {
         reconfig::rejoin::Setup setup = core_.setup();
         setup.managed = !setup.managed;
         core_.reconfigure(std::move(setup));
@@ -239,9 +242,9 @@ void RejoinAgent::step(reconfig::rejoin::Effects effects) {
     const Instant next = executor_.step(now(), ring, std::move(effects));
     parts_.diagnosis.on_config_problem(core_);
     if (const std::uint64_t version = core_.origin().replaced; version != 0) {
-        const std::string copy = rival_path(parts_.command_line.config_path(), version);
-        parts_.diagnosis.on_replaced_edit(core_, ::access(copy.c_str(), F_OK) == 0);
+        parts_.diagnosis.on_replaced_edit(core_, facts.removed_copy != version);
     }
+    facts_.refresh(core_.origin().replaced);
     show_stored_versions();
     timer_.expires_at(std::chrono::steady_clock::time_point(next.time_since_epoch()));
     timer_.async_wait([this](const boost::system::error_code& error) {

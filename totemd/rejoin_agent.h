@@ -24,6 +24,7 @@
 #include "totemd/fetched_config.h"
 #include "totemd/services.h"
 #include "totemd/state/config_sync.h"
+#include "totemd/state/host_facts.h"
 #include "totemd/state/records_store.h"
 
 namespace totem::daemon {
@@ -103,6 +104,7 @@ class RejoinAgent final : private reconfig::rejoin::Executor::Host {
     Parts parts_;
     const bool has_pvecm_ = whole_stack_installed();
     const OnInstalled on_installed_;
+    HostFacts facts_;
     reconfig::rejoin::Reconciler core_;
     reconfig::rejoin::Executor executor_{core_, *this};
     ConfigSync sync_;

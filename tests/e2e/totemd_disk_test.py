@@ -2,6 +2,7 @@
 """totemd on a stalled disk: rings, starts, stops and reloads go on, and nothing unsynced counts as stored."""
 
 import os
+import re
 import unittest
 
 import harness
@@ -42,6 +43,18 @@ class DiskTest(harness.LabTest):
 
     def stored_number(self, node):
         return int(self.lab.run(node, "od", "-An", "-tu8", "%s/ringid_%d" % (STATE, node)))
+
+
+class Lookups(DiskTest):
+    def test_the_ring_thread_looks_up_no_name_on_a_disk(self):
+        """On a host that is short of memory, that reads the disk. The thread waits 100 times while it is traced."""
+        self.begin()
+        trace = self.lab.run(1, "sh", "-c", "touch /run/calls; strace -o /run/calls -p %d 2>/dev/null & "
+                             "for _ in $(seq 600); do sleep .1; "
+                             "[ $(grep -c ^epoll /run/calls) -lt 100 ] || break; done; "
+                             "kill $!; wait; cat /run/calls" % self.lab.pid(1), check=False)
+        self.assertGreaterEqual(trace.count("epoll"), 100)
+        self.assertEqual(re.findall(r'^\w+\((?:AT_FDCWD, )?"/(?:etc|var)/.*', trace, re.M), [])
 
 
 class RingNumbers(DiskTest):
