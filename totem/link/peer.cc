@@ -57,13 +57,7 @@ void Peer::reconfigure(Instant now) {
     for (const Network& network : networks()) {
         const auto old = std::ranges::find(paths_, network.id, &Path::link);
         if (old != paths_.end()) {
-            // On one network, late and lost beacons were no fault. They must not become one now.
-            PathMonitor& multicast = paths.emplace_back(*old).multicast;
-            if (paths_.size() == 1 && networks().size() > 1 && multicast.fault() != Fault::kNone &&
-                !old->only_multicast_dead) {
-                multicast = {};
-                multicast.restart(newest_round_ + 1);
-            }
+            paths.push_back(*old);
             continue;
         }
         Path& path = paths.emplace_back();
@@ -71,6 +65,14 @@ void Peer::reconfigure(Instant now) {
         path.unicast.restart(newest_round_ + 1);
         path.multicast.restart(newest_round_ + 1);
         path.published.since = now;
+    }
+    // On one network, late and lost beacons were no fault. They must not become one now.
+    const bool grows = paths_.size() == 1 && paths.size() > 1;
+    for (Path& path : paths) {
+        if (grows && path.multicast.fault() != Fault::kNone && !path.only_multicast_dead) {
+            path.multicast = {};
+            path.multicast.restart(newest_round_ + 1);
+        }
     }
     paths_ = std::move(paths);
     open_.clear();
