@@ -328,16 +328,20 @@ TEST(Budget, ADeadPathIsReportedWithinHalfOfTheTokenTimeoutWhenItIsSpent) {
     EXPECT_EQ(ring.path(1, 2, 1).state, totem::link::PathState::kDown);
 }
 
+void raise_alarms(Ring& ring, int alarms) {
+    for (int alarm = 0; alarm < alarms; ++alarm) {
+        ring.step(1, [&ring](auto& layer, auto& out) {
+            layer.on_interface(ring.now(), {.link = {}, .up = true}, out);
+        });
+        ring.run(70ms);
+    }
+}
+
 // Jitter lets a token overtake its messages, so a healthy ring keeps asking for early rounds.
 TEST(Budget, FalseAlarmsDoNotDelayLeavingADeadPath) {
     for (int alarms = 300; alarms < 312; ++alarms) {
         Ring ring(3, 3000ms, 2);
-        for (int alarm = 0; alarm < alarms; ++alarm) {
-            ring.step(1, [&ring](auto& layer, auto& out) {
-                layer.on_interface(ring.now(), {.link = {}, .up = true}, out);
-            });
-            ring.run(70ms);
-        }
+        raise_alarms(ring, alarms);
         ring.delay_of = dropping(network_one);
         ring.run(110ms);
         EXPECT_FALSE(ring.path(1, 2, 1).in_use) << alarms;

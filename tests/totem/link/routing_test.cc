@@ -74,30 +74,31 @@ TEST(Routing, DataAlternatesOverHealthyNetworks) {
     }
 }
 
+void retransmit_in_one_visit(Fabric& fabric, std::uint32_t visit, std::uint32_t messages) {
+    for (std::uint32_t seq = 1; seq <= messages; ++seq) {
+        const totem::Datagram again{.body = fabric.data(seq), .retransmits = totem::Seq{seq}};
+        fabric.step(1, [&](auto& layer, auto& out) { layer.send(fabric.now(), again, out); });
+    }
+    fabric.send(1, 2, fabric.token(visit, messages));
+}
+
+bool node_3_has(Fabric& fabric, std::uint32_t seq) {
+    return std::ranges::any_of(fabric.at(3).frames, [&](const totem::Received& got) {
+        return std::ranges::equal(got.frame.bytes(), fabric.data(seq).bytes());
+    });
+}
+
 // A path may lose only large frames, and no heartbeat.
 TEST(Routing, AMessageThatIsRequestedAgainAndAgainTriesEachNetwork) {
-    for (std::uint32_t each_visit = 1; each_visit <= 4; ++each_visit) {
+    for (std::uint32_t messages = 1; messages <= 4; ++messages) {
         Fabric fabric(3, 2);
         fabric.settle();
         fabric.delay_of = dropping([](const Packet& p) { return p.of_ring() && p.network == 1; });
-        for (std::uint32_t visit = 1; visit <= 2; ++visit) {
-            for (std::uint32_t seq = 1; seq <= each_visit; ++seq) {
-                fabric.step(1, [&](auto& layer, auto& out) {
-                    const totem::Datagram again{.body = fabric.data(seq),
-                                                .retransmits = totem::Seq{seq}};
-                    layer.send(fabric.now(), again, out);
-                });
-            }
-            fabric.send(1, 2, fabric.token(visit, each_visit));
-        }
+        retransmit_in_one_visit(fabric, 1, messages);
+        retransmit_in_one_visit(fabric, 2, messages);
         fabric.run(1ms);
-        for (std::uint32_t seq = 1; seq <= each_visit; ++seq) {
-            EXPECT_TRUE(std::ranges::any_of(fabric.at(3).frames,
-                                            [&](const totem::Received& got) {
-                                                return std::ranges::equal(got.frame.bytes(),
-                                                                          fabric.data(seq).bytes());
-                                            }))
-                << seq << " of " << each_visit;
+        for (std::uint32_t seq = 1; seq <= messages; ++seq) {
+            EXPECT_TRUE(node_3_has(fabric, seq)) << seq << " of " << messages;
         }
     }
 }
