@@ -54,7 +54,9 @@ void Steadiness::charge(Instant now, Duration time, const Timing& timing) {
     const Duration full = debt_max(timing);
     const bool grave = silence(now) > timing.contact - break_after(timing);
     debt_ = std::min(debt_ + time * (grave ? kGraveRate : 1), full);
-    unsteady_ = unsteady_ || (returned_in_debt_ && debt_ == full);
+    // Gossip that ends a break may itself be almost a break old. The direct answer follows it.
+    const bool again = returned_in_debt_ && now - returned_at_ > break_after(timing);
+    unsteady_ = unsteady_ || (again && debt_ == full);
     half_full_at_ = debt_ >= full / 2 ? now : half_full_at_;
 }
 

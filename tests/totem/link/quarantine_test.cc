@@ -81,6 +81,27 @@ TEST(Steadiness, LateGossipDoesNotSplitOneBreakInTwo) {
     EXPECT_FALSE(peer.unsteady());
 }
 
+// After the outage, another node's contact is heard of first, and is two units old by then.
+TEST(Steadiness, WaitingForTheDirectAnswerIsNoFurtherBreak) {
+    using namespace std::chrono_literals;
+    totem::link::Config config;
+    config.detection = 3s;
+    const auto timing = totem::link::Timing::of(config);
+    totem::link::Steadiness peer;
+    const Instant last{100s};
+    peer.on_contact(last, last, timing);
+    peer.on_round_trip(1ms);
+    const Instant healed = last + 3 * timing.contact;
+    for (Instant now = last + 3 * timing.unit; now < healed; now += timing.unit) {
+        peer.charge(now, timing.unit, timing);
+    }
+    peer.on_contact(healed, healed - 2 * timing.unit, timing);
+    peer.charge(healed + timing.unit, timing.unit, timing);
+    EXPECT_FALSE(peer.unsteady());
+    peer.charge(healed + 3 * timing.unit, timing.unit, timing);
+    EXPECT_TRUE(peer.unsteady());
+}
+
 TEST_F(QuarantineTest, ADistantPeerIsNotBlamedForAnsweringLastAfterEachStall) {
     const auto slower = [](const Packet& p) {
         return std::optional(p.from == 3 || p.to == 3 ? kTimeout / 16 : Fabric::kDelay);
