@@ -157,9 +157,11 @@ void QuarantineBounds::follow_most(std::uint32_t index, Duration time) {
     const bool blamed = peer.blamed_at && now_ - *peer.blamed_at <= lag;
     const Duration silence = now_ - peer.silent_from + 2 * unit_;
     if (now_ - peer.disturbed_at > lag) {
-        const Duration own = near_trip_ + 2 * truth_.delay[index];
+        // The peers go by their last round trip, which may be the slowest that the network draws.
+        const Duration near = 2 * (sample(options_.latency, ~std::uint64_t{0}) + options_.service);
+        const Duration line = bucket.ring_ended ? trip_ - near_trip_ : 2 * truth_.delay[index];
         // Contact that is renewed only every second heartbeat empties the bucket more slowly.
-        drain(bucket, time * 3 / 4, bucket.ring_ended ? trip_ : own);
+        drain(bucket, time * 3 / 4, near + line);
         bucket = std::exchange(peer.restarted, false) ? Bucket{} : bucket;
     } else if (blamed) {
         fill(bucket, time, silence);

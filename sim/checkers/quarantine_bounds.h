@@ -89,7 +89,7 @@ class QuarantineBounds {
     Duration timeout_;
     Duration unit_;
     Duration trip_{};
-    Duration near_trip_;  // at most
+    Duration near_trip_;  // seldom exceeded
     Truth truth_;
     std::vector<NodeMask> components_;
     std::vector<Peer> peers_;
