@@ -24,6 +24,7 @@ Membership::Verdict Membership::judge(const Join& join) {
         if (proc_.contains(sender)) {
             consensus_.insert(sender);
             responsive_.insert(sender);
+            suspect_answered_ = suspect_answered_ || suspects_.contains(sender);
         }
         return Verdict::kSame;
     }
@@ -85,6 +86,7 @@ void Membership::note_if_ahead(const Join& join) {
     }
     if (const NodeList more = join.failed.minus(failed_); more != suspects_) {
         suspects_ = more;
+        suspect_answered_ = false;
         ahead_.clear();
     }
     ahead_.insert(join.system_from);
@@ -125,13 +127,14 @@ void Membership::begin_round() {
     responsive_ = consensus_;
     ahead_.clear();
     suspects_.clear();
+    suspect_answered_ = false;
 }
 
 NodeList Membership::fail_the_silent() {
     const NodeList silent = proc_.minus(failed_).minus(responsive_);
     NodeList excluded = follows_those_ahead(silent) ? suspects_ : silent;
     // Two nodes that accuse each other in turn both agree with a third at some time of each round.
-    if (excluded.empty() && suspects_.contains_any(consensus_)) {
+    if (excluded.empty() && suspect_answered_ && suspects_.contains_any(consensus_)) {
         excluded = ahead_.minus(consensus_);
     }
     fail_all(excluded);
@@ -222,7 +225,7 @@ void Membership::hash(Hasher& hasher) const {
     hasher.add(accusers_);
     hasher.add(ahead_);
     hasher.add(suspects_);
-    hasher.add(std::uint64_t{cannot_receive_ ? 1U : 0U});
+    hasher.add(std::uint64_t{(cannot_receive_ ? 1U : 0U) | (suspect_answered_ ? 2U : 0U)});
     for (const RingId& ring : left_rings_) {
         hasher.add(ring);
     }

@@ -92,6 +92,8 @@ class Membership {
     NodeList accusers_;    // strangers that gather without us
     NodeList ahead_;       // strangers whose last join had our sets, but excluded more
     NodeList suspects_;    // whom each of those excluded beyond us
+    // One of those has agreed since it was accused.
+    bool suspect_answered_ = false;
     bool cannot_receive_ = false;
 
     // A late frame is at most a few ring changes old.

@@ -213,6 +213,15 @@ TEST(Membership, WhoAgreedAndThenAccusesAnAgreeingNodeIsExcluded) {
     }
 }
 
+TEST(Membership, WhoAccusesANodeThatHasNotBeenHeardSinceIsNotExcluded) {
+    Membership membership(node(3));
+    EXPECT_EQ(membership.judge(join(1, {1, 2, 3})), Verdict::kChanged);
+    EXPECT_EQ(membership.judge(join(1, {1, 2, 3})), Verdict::kSame);
+    EXPECT_EQ(membership.judge(join(2, {1, 2, 3})), Verdict::kSame);
+    EXPECT_EQ(membership.judge(join(1, {1, 2, 3}, {2})), Verdict::kBehind);
+    EXPECT_EQ(membership.fail_the_silent(), nodes({}));
+}
+
 TEST(Membership, TheSilentAreExcludedAfterAll) {
     Membership membership = installed();
     static_cast<void>(membership.judge(join(1, {1, 2, 3})));
