@@ -104,6 +104,8 @@ TEST(LongAbsence, ARenameAndARemovalThatTheHistoryHasForgottenAreSaved) {
     change(3, cfs::Unlink{cfs::kRootInode, "removed"});
     site.idle_for_long(3);
     ASSERT_TRUE(site.writes(1, "a"));
+    change(1, cfs::Move{cfs::kRootInode, "removed", cfs::kRootInode, "elsewhere"});
+    change(1, cfs::Move{cfs::kRootInode, "elsewhere", cfs::kRootInode, "removed"});
     site.meet();
     EXPECT_TRUE(site.all_have("a"));
     std::vector<std::string> saved = site.saved_paths(3);

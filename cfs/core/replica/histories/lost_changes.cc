@@ -108,11 +108,11 @@ void add_forgotten_removals(const State& own, const State& kept,
         return;
     }
     const std::uint64_t version = std::prev(fork)->outcome.version;
-    std::set<Inode> placed;  // created or renamed in the kept history since
+    std::map<Inode, std::string> placed;  // the first creation or rename in the kept history since
     for (auto record = fork; record != records.end(); ++record) {
         if (record->outcome.inode == inode_for(record->id) ||
             record->kind == Change{Rename{}}.index() + 1) {
-            placed.insert(record->outcome.inode);
+            placed.emplace(record->outcome.inode, record->subject);
         }
     }
     std::set<std::string> saved;
@@ -121,13 +121,17 @@ void add_forgotten_removals(const State& own, const State& kept,
     }
     for (const TreeChange& change : changes) {
         const EntryRef& entry = change.after;
-        if (!entry ||
-            (entry->is_directory() ? entry->version > version : placed.contains(entry->inode))) {
+        if (!entry) {
+            continue;
+        }
+        std::string path = kept.tree().path_of(entry->inode);
+        const auto first = placed.find(entry->inode);
+        const bool arrived = first != placed.end() && !first->second.starts_with(path + " -> ");
+        if (entry->is_directory() ? entry->version > version : arrived) {
             continue;
         }
         const bool same_place = change.before && change.before->parent == entry->parent &&
                                 change.before->name == entry->name;
-        std::string path = kept.tree().path_of(entry->inode);
         if (!same_place && !own.tree().resolve(path) && !saved.contains(path)) {
             aside.entries.push_back({std::move(path), nullptr});
         }
