@@ -200,8 +200,12 @@ void FileLedger::commit(Ref ref, const FileAnswered& event) {
 bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
     const Ref parted = fork(state, acknowledged);
     // New votes may have made another cluster the majority. The files that lose are saved (S21).
-    if (parted == kRoot && begins_with_override(state) &&
-        !votes_at(kRoot, state).same_votes(step(state).quorum)) {
+    // The votes may have changed between the override and the first step.
+    const Step& first = step(step(state).first);
+    const FileQuorum founded = first.founded_by_override && !first.overridden
+                                   ? empty_override_.value_or(first.quorum)
+                                   : first.quorum;
+    if (parted == kRoot && begins_with_override(state) && !founded.same_votes(step(state).quorum)) {
         return true;
     }
     const auto must_stay = [this, parted](Ref ref) {
@@ -310,7 +314,7 @@ void FileLedger::on(const FileApplied& event) {
     made.quorum = quorum;
     made.quorum.group = voters(quorum);
     made.overridden = overrides(event.where.node);
-    made.founded_by_override = made.parent == kRoot && empty_override_;
+    made.founded_by_override = made.parent == kRoot && empty_override_.has_value();
     made.majority = !made.overridden || quorum.majority(quorum.group);
     begin(record.position, made.parent);
     const std::uint64_t ticket = ticket_of(record.kind, record.time);
@@ -341,8 +345,9 @@ void FileLedger::on(const FileStored& event) {
                                   ? replica.quorum
                                   : earlier.at(earlier.size() - event.vote_changes);
         replica.promise = event.promise;
-        empty_override_ =
-            empty_override_ || (replica.durable == kRoot && replica.promised_by.overrides());
+        if (replica.durable == kRoot && replica.promised_by.overrides()) {
+            empty_override_ = replica.promised_by;
+        }
         epochs_[event.promise].promised |= mask_of(event.where.node);
     }
 }

@@ -247,7 +247,8 @@ class FileLedger {
     };
     std::vector<Rejection> rejections_;
     std::size_t choices_ = 0;
-    bool empty_override_ = false;  // an empty replica has promised under an override
+    // The votes by which an empty replica has last promised under an override.
+    std::optional<FileQuorum> empty_override_;
     Ref acknowledged_ = kRoot;
     std::map<std::uint64_t, Ref> acknowledged_in_;  // the furthest of each epoch
     std::uint64_t acknowledged_epoch_ = 0;
