@@ -469,6 +469,11 @@ std::string FileModel::whole_difference(const cfs::TreeView& tree) {
 
 std::string FileModel::unsaved(const Parting& parting,
                                const std::vector<cfs::AsideEntry>& saved) const {
+    const auto anywhere = [](const FileModel& model, const File& file) -> const File* {
+        const auto found = std::ranges::find(model.files_, file.identity,
+                                             [](const auto& each) { return each.second.identity; });
+        return found == model.files_.end() ? nullptr : &found->second;
+    };
     for (const auto& [path, file] : files_) {
         const auto is_there = [&own = file](const File* other) {
             return other != nullptr && same_content(own, *other);
@@ -478,6 +483,12 @@ std::string FileModel::unsaved(const Parting& parting,
         };
         if (path != kLocks && !among_locks(path) && !is_there(parting.fork.at(path)) &&
             !is_there(parting.adopted.at(path)) && std::ranges::none_of(saved, has_it)) {
+            // Both sides have applied its creation, and the other one has moved its directory.
+            const File* const twin = anywhere(parting.adopted, file);
+            if (anywhere(parting.fork, file) == nullptr && is_there(twin) &&
+                twin->version == file.version) {
+                continue;
+            }
             return "the content of " + path;
         }
     }
