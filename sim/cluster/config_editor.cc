@@ -184,16 +184,19 @@ void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config
     config.rival = config.rival || from_image || (overridden(index) && !config.same_votes(shared));
     // The device may vote for the other half next, which then knows nothing of this edit. There, a
     // sleeper does not wake.
-    const bool device_half =
-        (both_sides || !draws_sleep(world_.options)) && shared.device_votes != 0 &&
-        writer.configuration() &&
-        2 * shared.votes.of_all(writer.configuration()->members & shared.listed) ==
+    const bool beside_device =
+        (both_sides || !draws_sleep(world_.options)) && shared.device_votes != 0;
+    // The writer may not have noticed a cut yet, and then makes the edit after it.
+    const NodeMask reached = components_of(world_.wire.network().graph(), shared.listed)[index];
+    const bool by_half =
+        (beside_device || either_of_two(world_.options, shared)) && writer.configuration() &&
+        2 * shared.votes.of_all(writer.configuration()->members & reached & shared.listed) ==
             shared.node_votes();
     // The removed half of two nodes wins the tie, if it starts before this file is loaded.
     const bool without_decider = config.listed == mask_of(index) &&
                                  breaks_ties(world_.options, shared) &&
                                  tie_break_node(world_.options, shared) != index;
-    if (overridden(index) || device_half || from_image || without_decider) {
+    if (overridden(index) || by_half || from_image || without_decider) {
         world_.recorder.publish(QuorumInput{
             {now, index, writer.life()}, QuorumInput::Kind::kRivalEdit, config.version});
     }
