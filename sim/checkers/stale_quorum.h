@@ -27,7 +27,7 @@ class StaleQuorum : public Checker {
           votes_(options),
           // A recovery that takes longer than the last token timeout fails. Clocks may be a tenth
           // slow.
-          bound_((2 * options.ring.token + options.ring.consensus) * 5 / 4),
+          bound_((2 * options.ring.token + gathers(options) * options.ring.consensus) * 5 / 4),
           nodes_(options.nodes) {}
 
     using Checker::on;
@@ -77,6 +77,12 @@ class StaleQuorum : public Checker {
         QuorumView view;
         std::optional<Instant> left_since;  // quorate, but those still in its ring would not be
     };
+    // After a few lost pings, a corosync's libknet takes a link down, which is a cut of its own.
+    static int gathers(const Options& options) {
+        const bool libknet =
+            options.networks.knet && options.networks.link_layer != all_nodes(options.nodes);
+        return libknet && options.loss_per_mille != 0 ? 2 : 1;
+    }
     static void begin_anew(Node& node, Instant at) {
         if (node.left_since) {
             node.left_since = at;
