@@ -378,7 +378,7 @@ bool Layer::on_heartbeat(Instant now, Peer& peer, std::size_t network, const Hea
 void Layer::suspect(Instant now) {
     if (round_at_) {
         prober_.suspect(now, true);
-        round_at_ = std::min(*round_at_, std::max(now, prober_.next_round(true)));
+        round_at_ = std::min(*round_at_, std::max(now, prober_.next_round(false)));
     }
 }
 
