@@ -38,6 +38,12 @@ void FileReplies::on(const Failed& event) { daemons_[event.where.node] = {false,
 void FileReplies::on(const QuorumView& event) {
     daemons_[event.where.node].without_quorum =
         event.quorate || event.synchronising ? std::nullopt : std::optional(event.where.at);
+    // Quorum has returned within the regular epoch, with all its members, so they have met again.
+    Replica& replica = replicas_[event.where.node];
+    if (event.quorate && !event.synchronising && replica.status.epoch == replica.regular_epoch &&
+        (mask_of_ids(replica.status.members) & ~event.members) == 0) {
+        replica.lost_quorum = false;
+    }
 }
 
 void FileReplies::on(const QuorumInput& event) {
