@@ -21,6 +21,8 @@ SAFE_GAP = 45  # HA's watchdog fires after 60 s
 # Growth that is allowed beyond 5 %, in KiB or descriptors. Each daemon has two rings of 8 MiB for its clients'
 # requests, whose pages count only once they are used. Under this load, cfsd fills one of them by 6 MB an hour.
 SLACK = {"memory": 4096, "descriptors": 4, "/run": 256, "state": 4096}
+# cfsd also grows by up to so many KiB in one step, as at its second reconnection to totemd. That does not repeat.
+STEP = 8192
 USAGE = """for daemon in totemd cfsd; do cd /proc/$(pgrep -ox $daemon)
     echo $daemon memory $(awk '/^RssAnon/ {print $2}' status); echo $daemon descriptors $(ls fd | wc -l); done
 echo both /run $(du -skx /run | cut -f1)
@@ -136,7 +138,9 @@ class Soak(disks.SlowDiskTest):
             if node == 1:
                 harness.record("soak", "%s %s" % (daemon, what),
                                "at most %d, and %d in the last third" % (before, last))
-            self.assertLessEqual(last, before * 1.05 + SLACK[what], (node, daemon, what, values))
+            steps = [new - old for old, new in zip(values[-third - 1:], values[-third:])]
+            once = min(max([0, *steps]), STEP) if (daemon, what) == ("cfsd", "memory") else 0
+            self.assertLessEqual(last, before * 1.05 + SLACK[what] + once, (node, daemon, what, values))
 
 
 if __name__ == "__main__":
