@@ -56,7 +56,7 @@ quorate_shell(sim_checkers
     checkers/components.cc checkers/configurations.cc checkers/expected_votes.cc checkers/failover.cc
     checkers/file_authority.cc checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc
     checkers/file_model.cc checkers/file_sides.cc checkers/groups.cc checkers/message_order.cc
-    checkers/file_replies.cc checkers/path_use.cc checkers/service.cc
+    checkers/file_replies.cc checkers/path_use.cc checkers/service.cc checkers/unsaved_changes.cc
     checkers/path_health.cc checkers/property_names.cc checkers/quorum.cc checkers/quorum_coverage.cc
     checkers/rotation.cc checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
     checkers/virtual_synchrony.cc checkers/config_convergence.cc

@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "sim/checkers/unsaved_changes.h"
+
 namespace sim {
 
 namespace {
@@ -174,7 +176,8 @@ void FileContent::on(const FileAdopted& event) {
     if (own == nullptr || fork == nullptr || adopted == nullptr) {
         return;
     }
-    const std::string missing = own->files->unsaved({*fork->files, *adopted->files}, saved.entries);
+    const std::string missing =
+        first_unsaved({own->files.get(), fork->files.get(), adopted->files.get()}, saved.entries);
     if (!missing.empty()) {
         violate(
             event.where, "S21",

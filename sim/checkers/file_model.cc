@@ -40,16 +40,6 @@ std::string guest_of(const Path& path) {
                                                                                : std::string();
 }
 
-bool same_content(const FileModel::File& a, const FileModel::File& b) {
-    return a.is_directory() || b.is_directory() ? a.text == b.text : *a.text == *b.text;
-}
-
-bool same_content(const FileModel::File& file, const cfs::Entry& entry) {
-    std::string text(entry.content.size(), '\0');
-    entry.content.read(0, std::as_writable_bytes(std::span(text)));
-    return entry.is_directory() == file.is_directory() && text == (file.text ? *file.text : "");
-}
-
 // Null when there is none.
 const char* difference_of(const FileModel::File& file, const cfs::Entry& entry) {
     if (entry.is_directory() != file.is_directory() || entry.owner_only != file.owner_only) {
@@ -58,10 +48,16 @@ const char* difference_of(const FileModel::File& file, const cfs::Entry& entry) 
     if (entry.version != file.version || entry.writer != file.writer || entry.mtime != file.mtime) {
         return "another version, writer or time";
     }
-    return same_content(file, entry) ? nullptr : "other bytes";
+    return file.has_content_of(entry) ? nullptr : "other bytes";
 }
 
 }  // namespace
+
+bool FileModel::File::has_content_of(const cfs::Entry& entry) const {
+    std::string bytes(entry.content.size(), '\0');
+    entry.content.read(0, std::as_writable_bytes(std::span(bytes)));
+    return entry.is_directory() == is_directory() && bytes == (text ? *text : "");
+}
 
 FileModel::FileModel() { files_[""] = File{}; }
 
@@ -465,47 +461,6 @@ std::string FileModel::whole_difference(const cfs::TreeView& tree) {
         file.compared.reset();
     }
     return difference(tree);
-}
-
-std::string FileModel::unsaved(const Parting& parting,
-                               const std::vector<cfs::AsideEntry>& saved) const {
-    const auto anywhere = [](const FileModel& model, const File& file) -> const File* {
-        const auto found = std::ranges::find(model.files_, file.identity,
-                                             [](const auto& each) { return each.second.identity; });
-        return found == model.files_.end() ? nullptr : &found->second;
-    };
-    for (const auto& [path, file] : files_) {
-        const auto is_there = [&own = file](const File* other) {
-            return other != nullptr && same_content(own, *other);
-        };
-        const auto has_it = [&name = path, &own = file](const cfs::AsideEntry& each) {
-            return each.path == name && each.entry && same_content(own, *each.entry);
-        };
-        if (path != kLocks && !among_locks(path) && !is_there(parting.fork.at(path)) &&
-            !is_there(parting.adopted.at(path)) && std::ranges::none_of(saved, has_it)) {
-            // Both sides have applied its creation, and the other one has moved its directory.
-            const File* const twin = anywhere(parting.adopted, file);
-            if (anywhere(parting.fork, file) == nullptr && is_there(twin) &&
-                twin->version == file.version) {
-                continue;
-            }
-            return "the content of " + path;
-        }
-    }
-    for (const auto& [path, file] : parting.fork.files_) {
-        // A directory that the other side has used since has to stay.
-        const File* const back = parting.adopted.at(path);
-        const bool undone = at(path) == nullptr && back != nullptr &&
-                            back->identity == file.identity &&
-                            (!file.is_directory() || back->version == file.version);
-        const auto has_it = [&name = path](const cfs::AsideEntry& each) {
-            return each.path == name && !each.entry;
-        };
-        if (!among_locks(path) && undone && std::ranges::none_of(saved, has_it)) {
-            return "the removal of " + path;
-        }
-    }
-    return {};
 }
 
 }  // namespace sim

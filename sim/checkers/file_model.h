@@ -18,7 +18,6 @@
 #include <utility>
 #include <vector>
 
-#include "cfs/core/tree/image.h"
 #include "cfs/core/tree/tree.h"
 
 namespace sim {
@@ -41,6 +40,7 @@ class FileModel {
         std::optional<cfs::Digest> compared;  // of an entry that was found to be the same
 
         [[nodiscard]] bool is_directory() const noexcept { return text == nullptr; }
+        [[nodiscard]] bool has_content_of(const cfs::Entry& entry) const;
     };
 
     // The root alone.
@@ -57,14 +57,7 @@ class FileModel {
     [[nodiscard]] std::string difference(const cfs::TreeView& tree);
     // Likewise, with every byte looked at again.
     [[nodiscard]] std::string whole_difference(const cfs::TreeView& tree);
-    // These files were changed since `fork`, and are now replaced by `adopted`. The first change,
-    // locks apart, that is neither there nor among `saved`; empty when there is none.
-    struct Parting {
-        const FileModel& fork;
-        const FileModel& adopted;
-    };
-    [[nodiscard]] std::string unsaved(const Parting& parting,
-                                      const std::vector<cfs::AsideEntry>& saved) const;
+    [[nodiscard]] const std::map<Path, File>& files() const noexcept { return files_; }
 
   private:
     using Files = std::map<Path, File>;

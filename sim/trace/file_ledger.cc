@@ -200,11 +200,8 @@ void FileLedger::commit(Ref ref, const FileAnswered& event) {
 bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
     const Ref parted = fork(state, acknowledged);
     // New votes may have made another cluster the majority. The files that lose are saved (S21).
-    // The votes may have changed between the override and the first step.
     const Step& first = step(step(state).first);
-    const FileQuorum founded = first.founded_by_override && !first.overridden
-                                   ? empty_override_.value_or(first.quorum)
-                                   : first.quorum;
+    const auto founded = first.overridden ? first.quorum : empty_override_.value_or(first.quorum);
     if (parted == kRoot && begins_with_override(state) && !founded.same_votes(step(state).quorum)) {
         return true;
     }
@@ -270,9 +267,8 @@ void FileLedger::on(const FileSideChosen& event) {
     }
     // The administrator has replaced this cluster's files with those of another.
     trusted_ = trusted_ && !replicas_.at(event.kept).strange;
-    const NodeMask shown = replicas_.at(event.where.node).quorum.group;
     for (std::uint32_t node = 0; node < nodes_; ++node) {
-        if ((shown & mask_of(node)) != 0) {
+        if ((replicas_.at(event.where.node).quorum.group & mask_of(node)) != 0) {
             rejections_.push_back({replicas_.at(event.kept).applied, replicas_[node].applied});
         }
     }
@@ -354,20 +350,19 @@ void FileLedger::on(const FileStored& event) {
 
 void FileLedger::on(const FileStatus& event) {
     Replica& replica = replicas_.at(event.where.node);
-    replica.quorum.group = mask_of_ids(event.status->members);
+    const NodeMask group = mask_of_ids(event.status->members);
+    replica.quorum.group = group;
     backlogs_.on(*this, event);
     const bool writable = event.status->obstacle == cfs::Obstacle::kNone;
     replica.writable = writable && !event.status->automatic_override;  // which keeps newcomers
     if (writable && !overrides(event.where.node)) {
         replica.regular = replica.quorum;
     }
-    for (const Replica* other :
-         side_rule::replicas_of(*this, writable ? replica.quorum.group : 0)) {
+    for (const Replica* other : side_rule::replicas_of(*this, writable ? group : 0)) {
         replica.run.take_over(other->run);
     }
     replica.run.on(*event.status);
-    const NodeMask meeting = writable ? 0 : replica.quorum.group;
-    for (const auto& [kept, other] : side_rule::verdicts(*this, meeting)) {
+    for (const auto& [kept, other] : side_rule::verdicts(*this, writable ? 0 : group)) {
         rejections_.push_back({kept, other});
     }
 }
