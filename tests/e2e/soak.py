@@ -21,7 +21,8 @@ SAFE_GAP = 45  # HA's watchdog fires after 60 s
 # Growth that is allowed beyond 5 %, in KiB or descriptors. Each daemon has two rings of 8 MiB for its clients'
 # requests, whose pages count only once they are used. Under this load, cfsd fills one of them by 6 MB an hour.
 SLACK = {"memory": 4096, "descriptors": 4, "/run": 256, "state": 4096}
-# cfsd also grows by up to so many KiB in one step, as at its second reconnection to totemd. That does not repeat.
+# A daemon also grows by up to so many KiB in one step, after cfsd has connected to totemd anew. libqb takes 1 MiB from
+# calloc for each end of the eight connections, and those pages count once calloc has to clear memory that was freed.
 STEP = 8192
 USAGE = """for daemon in totemd cfsd; do cd /proc/$(pgrep -ox $daemon)
     echo $daemon memory $(awk '/^RssAnon/ {print $2}' status); echo $daemon descriptors $(ls fd | wc -l); done
@@ -139,7 +140,7 @@ class Soak(disks.SlowDiskTest):
                 harness.record("soak", "%s %s" % (daemon, what),
                                "at most %d, and %d in the last third" % (before, last))
             steps = [new - old for old, new in zip(values[-third - 1:], values[-third:])]
-            once = min(max([0, *steps]), STEP) if (daemon, what) == ("cfsd", "memory") else 0
+            once = min(max([0, *steps]), STEP) if what == "memory" else 0
             self.assertLessEqual(last, before * 1.05 + SLACK[what] + once, (node, daemon, what, values))
 
 
