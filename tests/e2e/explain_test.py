@@ -191,7 +191,7 @@ class Faults(Explain):
     @harness.long_only
     def test_bridged_pair(self):
         lab = self.ring()
-        lab.lab("cut", "1", "3")
+        lab.lab("firewall", "1", "3")
         self.problem(ALL, "one_way", {1}, {3})
         lab.lab("cut", "3", "1")
         self.assertIn("through node2", self.problem(ALL, "network_cut", {1, 3}))
@@ -216,7 +216,7 @@ class Faults(Explain):
 
     @harness.long_only
     def test_one_of_two_networks(self):
-        self.ring(networks=2).lab("network", "1", "cut", "1", "3")
+        self.ring(networks=2).lab("network", "1", "firewall", "1", "3")
         self.assertIn("Network 1, from node1 to node3: nothing arrives", self.problem((1, 3), "one_way", {1}, {3}))
 
     @harness.long_only

@@ -255,7 +255,7 @@ def two_nodes_cut_apart(t):
 
 @row({3: "one_way", 2: "one_way"}, remedy=False)
 def one_direction_cut(t):
-    t.lab.lab("cut", "1", "3")
+    t.lab.lab("firewall", "1", "3")
     return heal(t)
 
 

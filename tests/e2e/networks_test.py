@@ -109,7 +109,7 @@ class NetworksTest(files.FilesTest):
         self.recover()
 
     def cut_one_direction(self, network):
-        self.on(network, "cut", 1, 2)
+        self.on(network, "firewall", 1, 2)
         self.wait_path(1, 2, network, "down to node 2: no heartbeat arrives")
         self.wait_path(2, 1, network, "down from node 1: no heartbeat arrives")
         self.wait_path(1, 3, network, UP)

@@ -44,7 +44,7 @@ class Terminal(harness.LabTest):
         for node in 1, 2:
             lab.run(node, "sh", "-c", "kill -STOP $0; sleep 1.2; kill -CONT $0", str(lab.pid(node)))
         self.screen("live", "was paused")
-        lab.lab("network", "1", "cut", "1", "3")
+        lab.lab("network", "1", "firewall", "1", "3")
         self.screen("live", RED + r"3 +node3 +member +up .* down")
         self.open("plain", "NO_COLOR=1 %s status -watch" % PVECM)
         plain = self.screen("plain", r"(?s)Problem: .*node3 +member +up .* down")
