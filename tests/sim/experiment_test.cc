@@ -13,15 +13,14 @@
 #include "sim/experiment/observation.h"
 #include "sim/experiment/scenario_file.h"
 #include "sim/scenario/units.h"
+#include "tests/sim/scratch_file.h"
 
 namespace experiment_test {
 
 using namespace std::chrono_literals;
 
-// One file for each test, so that tests may run side by side.
 std::string write_file(const std::string& text, const std::string& extension = ".toml") {
-    std::string path = ::testing::TempDir() + "experiment_" +
-                       ::testing::UnitTest::GetInstance()->current_test_info()->name() + extension;
+    std::string path = sim::scratch_file("experiment" + extension);
     std::ofstream(path) << text;
     return path;
 }

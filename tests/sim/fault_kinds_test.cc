@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/scenario/scenario.h"
+#include "tests/sim/scratch_file.h"
 
 namespace fault_kinds_test {
 
@@ -18,7 +19,7 @@ using sim::Fault;
 constexpr const char* kHead = "nodes = 3\nnetworks = 2\nprofile = 'calm'\n[[fault]]\n";
 
 totem::Result<sim::Scenario, std::string> load(const std::string& table) {
-    const std::string path = ::testing::TempDir() + "fault_kinds_test.toml";
+    const std::string path = sim::scratch_file("fault_kinds_test.toml");
     std::ofstream(path) << kHead << table;
     return sim::load_scenario(path);
 }

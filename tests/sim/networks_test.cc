@@ -8,6 +8,7 @@
 
 #include "sim/network/packet_network.h"
 #include "sim/scenario/campaign.h"
+#include "tests/sim/scratch_file.h"
 
 namespace networks_test {
 
@@ -32,7 +33,7 @@ bool arrives(PacketNetwork& network, sim::Direction path, std::size_t bytes = 10
 }
 
 totem::Result<sim::Scenario, std::string> load(const std::string& text) {
-    const std::string path = ::testing::TempDir() + "networks_test.toml";
+    const std::string path = sim::scratch_file("networks_test.toml");
     std::ofstream(path) << text;
     return sim::load_scenario(path);
 }

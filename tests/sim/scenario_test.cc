@@ -9,11 +9,12 @@
 
 #include "sim/checkers/property_names.h"
 #include "sim/scenario/campaign.h"
+#include "tests/sim/scratch_file.h"
 
 namespace {
 
 std::string write_file(const std::string& text) {
-    const std::string path = ::testing::TempDir() + "scenario_test.toml";
+    const std::string path = sim::scratch_file("scenario_test.toml");
     std::ofstream(path) << text;
     return path;
 }

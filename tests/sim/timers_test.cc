@@ -8,6 +8,7 @@
 #include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/scenario/campaign.h"
+#include "tests/sim/scratch_file.h"
 
 namespace sim::timers_test {
 namespace {
@@ -41,7 +42,7 @@ TEST(SeedTimers, HalfOfTheSeedsOfEachProfileHaveTheShippedOnes) {
 }
 
 TEST(SeedTimers, AFileKeepsItsTimersAndPhases) {
-    const std::string path = ::testing::TempDir() + "timers_test.toml";
+    const std::string path = sim::scratch_file("timers_test.toml");
     for (const Timers timers : {Timers::kLegacy, Timers::kShort, Timers::kShipped}) {
         const Scenario scenario = drawn("files", 5, 1, timers);
         const std::string text = format_scenario(scenario);
