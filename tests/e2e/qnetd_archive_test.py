@@ -109,6 +109,18 @@ class Archive(changes.ChangeTest):
         wait_for("quorum alone", lambda: (lab.members(4) or ())[::2] == (True, (3,)), 60)  # its id is 3
         lab.wait_writable([4])
 
+    def test_the_archive_that_a_release_has_stored(self):
+        lab = self.start_with_nas()
+        with open(os.path.join(harness.SOURCE, "tests", "data", "released", "qnetd.tar.gz"), "rb") as file:
+            lab.lab("run", str(NAS), "tee", ARCHIVE, capture_output=True, input=file.read())
+        lab.shell(NAS, "cd /run\n" + "\n".join(UNPACK))
+        wait_for("qnetd", lambda: lab.attempt(NAS, "corosync-qnetd-tool", "-s")[0] == 0, 30)
+        lab.run(1, "mkdir", "-p", "/etc/pve/priv")
+        self.copy(NAS, 1)
+        lab.run(1, "cp", ARCHIVE, "/etc/pve/priv/qnetd.tar.gz")
+        lab.pvecm(1, "qdevice", "setup", "10.99.0.3")
+        self.assert_votes([1, 2])
+
     def test_mistakes_and_interruptions(self):
         lab = self.start_with_nas()
         setup = ["qdevice", "setup", "10.99.0.3", "-archive"]
