@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <cerrno>
-#include <linux/ioprio.h>
 #include <malloc.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -23,9 +22,13 @@ std::atomic<bool>& memory_is_locked() {
 // The lowest level of the real-time class. The usual I/O scheduler, mq-deadline, ignores the levels
 // within a class.
 bool raise_disk_priority() {
+    // From ioprio_set(2). Some versions of <linux/ioprio.h> are not valid C++.
+    constexpr int kWhoProcess = 1;
+    constexpr unsigned kRealTimeClass = 1;
+    constexpr unsigned kClassShift = 13;
     constexpr unsigned kLowestLevel = 7;
-    constexpr unsigned kPriority = unsigned{IOPRIO_CLASS_RT} << IOPRIO_CLASS_SHIFT | kLowestLevel;
-    return ::syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, kPriority) == 0;
+    constexpr unsigned kPriority = kRealTimeClass << kClassShift | kLowestLevel;
+    return ::syscall(SYS_ioprio_set, kWhoProcess, 0, kPriority) == 0;
 }
 
 }  // namespace
