@@ -1,4 +1,4 @@
-// No story within the bounds of docs/internals/config-sync.md breaks a property of corosync.conf.
+// No story within the bounds of the README.md in this folder breaks a property of corosync.conf.
 #include <cstdlib>
 #include <iostream>
 
