@@ -1,7 +1,7 @@
 // Event: one observation of one node, and its encoding as a line of text.
 //
 // The same lines are stored in the records file, sent to other members and read by pvecm.
-// docs/internals/architecture.md describes the format.
+// docs/internals/wire-format.md describes the format.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 """Finds references to pages, headings, source paths and property ids that do not exist.
 
 Docs are the Markdown files and the man pages. Other files are checked only for the pages and property ids
-that they cite. They may also cite the outside pages that docs/README.md maps to ours.
+that they cite. They may also cite the outside pages that the glossary maps to ours.
 """
 
 import fnmatch
@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-INDEX = "docs/README.md"
+GLOSSARY = "docs/internals/glossary.md"
 PROPERTIES = "docs/internals/properties.md"
 MAN_PAGES = "packaging/man/"
 # Test inputs, and this test with its planted faults.
@@ -69,7 +69,7 @@ class Repository:
             self.folders.add(here.as_posix())
             self.files.update((here / name).as_posix() for name in names)
         self.properties = set(DEFINITION.findall(self.read(PROPERTIES)))
-        table = OUTSIDE_TABLE.search(self.read(INDEX))
+        table = OUTSIDE_TABLE.search(self.read(GLOSSARY))
         cells = " ".join(FIRST_CELL.findall(table.group())) if table else ""
         self.outside_pages = {match[1] for match in PAGE.finditer(cells)}
 
@@ -96,7 +96,7 @@ class Repository:
         return found
 
     def check_doc(self, path: str, text: str) -> Iterator[tuple[int, str]]:
-        if path == INDEX:
+        if path == GLOSSARY:
             text = OUTSIDE_TABLE.sub(lambda table: blank(FIRST_CELL, table.group()), text)
         if path.startswith(MAN_PAGES):
             text = blank(re.compile(r"\\f[BIRP]"), text)

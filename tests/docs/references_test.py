@@ -14,7 +14,7 @@ GOOD = {
     "README.md": "# Top\n\n[guide](docs/guide.md#first-steps-with-ringconf), [folder](docs/), [here](#top),\n"
                  "[web](https://example.org/elsewhere.md#nothing), docs/guide.md, ./check, /etc/totem/other.\n",
     "check": "cat $here/docs/guide.md ../README.md\n",
-    "docs/README.md": "<!-- outside pages -->\n| `wire.md` 5 | [guide.md](guide.md) |\n<!-- end -->\n",
+    "docs/internals/glossary.md": "<!-- outside pages -->\n| `wire.md` 5 | [guide](../guide.md) |\n<!-- end -->\n",
     "docs/internals/properties.md": "| id | name | property |\n| E4 | atomicity | Same set. |\n"
                                     "| E2.1 | self | Included. |\n| E3b | sent | Sent. |\n",
     "docs/guide.md": "# First steps, with `ring.conf`\n\nE4, E2.1 and E3b. See properties.md, `totem/core/node.h`,\n"
@@ -51,7 +51,7 @@ PLANTED = [
     ("docs/guide.md", "It holds (E2.2).", "property E2.2 is not defined in docs/internals/properties.md"),
     ("docs/guide.md", "It holds (E4b).", "property E4b is not defined in docs/internals/properties.md"),
     ("docs/guide.md", "Row D2.", "property D2 is not defined in docs/internals/properties.md"),
-    ("docs/README.md", "See `wire.md`.", "no such page: wire.md"),
+    ("docs/internals/glossary.md", "See `wire.md`.", "no such page: wire.md"),
     ("docs/internals/properties.md", "| E5 | | |", "property E5 is not defined in docs/internals/properties.md"),
     ("packaging/man/totemd.8", "See \\fIgone.md\\fR.", "no such page: gone.md"),
     ("totem/core/node.h", "// See docs/gone.md.", "no such page: docs/gone.md"),
