@@ -1,6 +1,8 @@
 #include "totem/net/ready_set.h"
 
-#include <ctime>
+#include <array>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include <boost/system/error_code.hpp>
 
@@ -10,18 +12,26 @@ namespace totem::net {
 
 namespace {
 
-timespec to_timespec(Duration duration) {
-    const auto ns = std::chrono::duration_cast<std::chrono::nanoseconds>(duration).count();
+#ifdef SYS_epoll_pwait2
+constexpr long kEpollPwait2 = SYS_epoll_pwait2;
+#else
+constexpr long kEpollPwait2 = 441;  // on all architectures but Alpha and MIPS
+#endif
+
+// epoll_pwait2(2), which glibc has only since 2.35.
+int wait_in_nanoseconds(int epoll, std::span<epoll_event> events, Duration at_most) {
+    const auto ns = std::chrono::duration_cast<std::chrono::nanoseconds>(at_most).count();
     constexpr std::int64_t kSecond = 1'000'000'000;
-    return {ns / kSecond, ns % kSecond};
+    const std::array<std::int64_t, 2> limit{ns / kSecond, ns % kSecond};  // the kernel's timespec
+    return static_cast<int>(::syscall(kEpollPwait2, epoll, events.data(), events.size(),
+                                      limit.data(), nullptr, std::size_t{0}));
 }
 
 // Linux has it since 5.11, and filters of containers may refuse what they do not know. A wait that
 // fails would look like one that found nothing.
 bool can_wait_in_nanoseconds(int epoll) {
     epoll_event event{};
-    const timespec now{};
-    return ::epoll_pwait2(epoll, &event, 1, &now, nullptr) >= 0;
+    return wait_in_nanoseconds(epoll, {&event, 1}, Duration::zero()) >= 0;
 }
 
 }  // namespace
@@ -55,8 +65,7 @@ void ReadySet::remove(int fd) {
 int ReadySet::collect(std::span<epoll_event> events, Duration at_most) {
     const int room = static_cast<int>(events.size());
     if (nanoseconds_) {
-        const timespec limit = to_timespec(at_most);
-        return ::epoll_pwait2(epoll_.get(), events.data(), room, &limit, nullptr);
+        return wait_in_nanoseconds(epoll_.get(), events, at_most);
     }
     // Rounded up: who waits for a timer would otherwise come too early again and again.
     const auto ms = std::chrono::ceil<std::chrono::milliseconds>(at_most).count();

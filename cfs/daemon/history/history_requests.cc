@@ -5,6 +5,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cfs/control/history.h"
 #include "cfs/core/tree/access.h"
