@@ -1,7 +1,9 @@
 # An answer as text and as one HTML page. The page carries Chart.js, taken from Debian's package when this is built.
 find_file(QUORATE_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_DEFAULT_PATH)
 if(NOT QUORATE_CHART_JS)
-    message(FATAL_ERROR "Chart.js is missing: install libjs-chart.js, or run packaging/need build")
+    message(WARNING "Chart.js 3 was not found, so the reports of totem-sim will have no charts. "
+        "Install Debian's libjs-chart.js, or name its chart.min.js with -DQUORATE_CHART_JS=FILE.")
+    set(QUORATE_CHART_JS "")
 endif()
 add_custom_command(OUTPUT assets.cc
     COMMAND ${CMAKE_COMMAND} -DCHART_JS=${QUORATE_CHART_JS} -DOUT=assets.cc -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake

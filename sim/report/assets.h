@@ -7,7 +7,7 @@ namespace sim::report {
 
 [[nodiscard]] std::string_view page_style();     // page.css
 [[nodiscard]] std::string_view page_script();    // page.js
-[[nodiscard]] std::string_view chart_library();  // Chart.js, from Debian's libjs-chart.js
+[[nodiscard]] std::string_view chart_library();  // Chart.js; empty if the build did not find it
 [[nodiscard]] std::string_view chart_licence();  // its copyright and permission notice
 
 }  // namespace sim::report

@@ -171,12 +171,17 @@ std::string to_html(const Answer& answer, const std::string& command) {
     for (const Section& section : answer.sections) {
         (section.code.empty() ? details : main) += section_html(section);
     }
-    main += element("div id=charts", element("noscript", "The charts need JavaScript.")) + details;
-    main += element("footer", "Simulated by Quorate " QUORATE_VERSION
-                              ", and drawn with Chart.js. "
-                              "To repeat it: " +
-                                  element("code", escaped(command)));
+    const bool charts = !chart_library().empty();
+    main += charts ? element("div id=charts", element("noscript", "The charts need JavaScript."))
+                   : element("p", "The charts are left out: totem-sim was built without Chart.js.");
+    main += details;
+    main += element("footer", "Simulated by Quorate " QUORATE_VERSION +
+                                  std::string(charts ? ", and drawn with Chart.js" : "") +
+                                  ". To repeat it: " + element("code", escaped(command)));
     page += element("main", main);
+    if (!charts) {
+        return page + "</html>\n";
+    }
     page += element("script id=data type=application/json", drawing_data(answer));
     page += "<!--\n" + std::string(chart_licence()) + "-->\n";
     page += element("script", std::string(chart_library()));
