@@ -1,12 +1,10 @@
 #include "cfs/daemon/daemon.h"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
-#include <grp.h>
 #include <sys/mount.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -18,6 +16,7 @@
 #include "cfs/core/replica/promise_record.h"
 #include "cfs/daemon/alerts/disk_name.h"
 #include "cfs/daemon/alerts/node_directories.h"
+#include "cfs/daemon/file_group.h"
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/mount_guard.h"
 #include "cfs/daemon/precedence.h"
@@ -42,13 +41,6 @@ constexpr std::chrono::seconds kEndAtMost{2};  // whatever hangs then, even the 
 constexpr std::chrono::seconds kFetchAtMost{5};
 constexpr std::chrono::milliseconds kLook{250};
 constexpr std::chrono::milliseconds kGlance{10};  // while everything is opened
-
-std::string host_name() {
-    std::array<char, 256> name{};
-    ::gethostname(name.data(), name.size() - 1);
-    const std::string_view whole = name.data();
-    return std::string(whole.substr(0, whole.find('.')));
-}
 
 Life random_life() {
     std::uint64_t number = 0;
@@ -136,7 +128,7 @@ std::optional<Failure> Daemon::open_all() {
     }
     decide_mode();
     warn_of_dangling_links();
-    published_ = std::make_unique<Published>(host_name(), loaded_->state.snapshot(),
+    published_ = std::make_unique<Published>(line_.node_name(), loaded_->state.snapshot(),
                                              [this](bool on) { set_debug(on); });
     web_access_.emplace(line_, *published_, log_);
     store_alerts_.attach(published_->alerts());
@@ -154,9 +146,9 @@ std::optional<Failure> Daemon::open_all() {
     if (line_.mount.empty()) {
         options.rules.guard = [this] { guard_mount_point(line_, log_); };
     }
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): nobody else asks
-    if (const group* www = ::getgrnam("www-data"); www != nullptr) {
-        options.group = www->gr_gid;
+    options.user = ::geteuid();
+    if (const auto group = file_group()) {
+        options.group = *group;
     } else {
         say(Severity::kWarning, "there is no group www-data: the files belong to group root");
     }
@@ -316,12 +308,12 @@ void Daemon::make_control() {
 void Daemon::warn_of_dangling_links() {
     const auto& tree = loaded_->state.tree();
     const EntryRef nodes = tree.child(kRootInode, "nodes");
-    if (nodes && nodes->is_directory() && !tree.child(nodes->inode, host_name())) {
+    if (nodes && nodes->is_directory() && !tree.child(nodes->inode, line_.node_name())) {
         say(Severity::kWarning,
             fmt::format("{}/nodes/{} does not exist, so the links local, qemu-server, lxc and "
                         "openvz lead nowhere. If this host was renamed, change its name back; "
                         "otherwise run pvecm updatecerts",
-                        line_.mount_path(), host_name()));
+                        line_.mount_path(), line_.node_name()));
     }
 }
 

@@ -1,6 +1,7 @@
 #include "cfs/daemon/options.h"
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <cstdio>
 #include <filesystem>
@@ -11,19 +12,21 @@
 
 #include "cfs/core/tree/digest.h"
 #include "cfs/daemon/exit_codes.h"
+#include "totem/host/facts.h"
 
 namespace cfs {
 
 namespace {
 
 constexpr const char* kUsage =
-    "usage: cfsd [-f] [-l] [-d] [--mount DIR] [--database FILE] [--root DIR]\n"
+    "usage: cfsd [-f] [-l] [-d] [--mount DIR] [--database FILE] [--root DIR [--name NODE]]\n"
     "  -f, --foreground  stay in the foreground, log to stderr\n"
     "  -l, --local       local mode: ignore the cluster and be writable at once\n"
     "  -d, --debug       more log lines (also: echo 1 >MOUNT/.debug)\n"
     "  --mount DIR       mount point (/etc/pve)\n"
     "  --database FILE   database (/var/lib/pve-cluster/cfs.db)\n"
     "  --root DIR        prefix for all default paths; connect to totemd --root DIR\n"
+    "  --name NODE       with --root: this node's name, in place of the host's\n"
     "  --history-days N  keep old versions of files for N days (90)\n"
     "  --history-mib N   and in at most N MiB (64); 0 keeps none\n"
     "  --start-check     print what a start would fail with, and exit\n"
@@ -50,6 +53,14 @@ std::uint64_t number_of(const std::string& text) {
 // A script's variable that is not set must not stand for the default.
 std::string named(const std::string& path) { return path.empty() ? "must not be empty" : ""; }
 
+std::string valid_node_name(const std::string& name) {
+    constexpr std::size_t kLabelMax = 63;
+    const bool valid =
+        !name.empty() && name.size() <= kLabelMax && name.front() != '-' &&
+        std::ranges::all_of(name, [](unsigned char c) { return std::isalnum(c) != 0 || c == '-'; });
+    return valid ? "" : "must be a name such as node1: 1 to 63 letters, digits and hyphens";
+}
+
 // Of what was put aside, or none after a line that says so.
 std::optional<std::uint64_t> aside_of(const char* option, const std::string& text) {
     const std::uint64_t number = number_of(text);
@@ -61,6 +72,11 @@ std::optional<std::uint64_t> aside_of(const char* option, const std::string& tex
 }
 
 }  // namespace
+
+std::string CommandLine::node_name() const {
+    const std::string whole = name.empty() ? totem::host::host_name() : name;
+    return whole.substr(0, whole.find('.'));
+}
 
 std::string CommandLine::mount_path() const {
     return std::filesystem::absolute(mount.empty() ? root + "/etc/pve" : mount).string();
@@ -95,9 +111,9 @@ std::string CommandLine::pid_path() const {
     if (mount.empty()) {
         return root + "/run/cfsd.pid";
     }
-    std::string name = std::filesystem::path(mount_path()).lexically_normal().string();
-    std::ranges::replace(name, '/', '-');
-    return root + "/run/cfsd" + name + ".pid";
+    std::string path = std::filesystem::path(mount_path()).lexically_normal().string();
+    std::ranges::replace(path, '/', '-');
+    return root + "/run/cfsd" + path + ".pid";
 }
 
 std::string CommandLine::socket_path() const {
@@ -121,7 +137,8 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     app.add_flag("-h,--help", help);
     app.add_option("--mount", line.mount)->check(named);
     app.add_option("--database", line.database)->check(named);
-    app.add_option("--root", line.root)->check(named);
+    CLI::Option* root = app.add_option("--root", line.root)->check(named);
+    app.add_option("--name", line.name)->check(valid_node_name)->needs(root);
     app.add_option("--history-days", line.history_days)->check(CLI::Range(1, 36500));
     app.add_option("--history-mib", line.history_mib)->check(CLI::Range(0, 65536));
     std::vector<CLI::Option*> actions{app.add_flag("--asides", line.list_asides),

@@ -20,6 +20,7 @@ struct CommandLine {
     std::string mount;     // empty: the default below `root`
     std::string database;  // likewise
     std::string root;      // every default path lies below it; empty: the real ones
+    std::string name;      // of this node, only with `root`; empty: the host's
     std::uint32_t history_days = 90;
     std::uint32_t history_mib = 64;  // 0: no history is kept
 
@@ -43,6 +44,7 @@ struct CommandLine {
         return import_pmxcfs || ignore_pmxcfs || !export_pmxcfs.empty();
     }
 
+    [[nodiscard]] std::string node_name() const;
     [[nodiscard]] std::string mount_path() const;
     [[nodiscard]] std::string database_path() const;
     [[nodiscard]] std::string backup_directory() const;

@@ -37,10 +37,11 @@ mode_t permissions_of(bool directory, bool secret, std::string_view name) {
     return (secret ? 0600 : 0640) | script;
 }
 
-struct stat filled(const Entry& entry, std::uint64_t size, gid_t group) {
+struct stat filled(const Entry& entry, std::uint64_t size, Ownership ownership) {
     struct stat st {};
     st.st_ino = raw(to_kernel(entry.inode));
-    st.st_gid = group;
+    st.st_uid = ownership.user;
+    st.st_gid = ownership.group;
     st.st_size = static_cast<off_t>(size);
     st.st_blksize = kIoBytes;
     st.st_blocks = static_cast<blkcnt_t>((size + kSectorBytes - 1) / kSectorBytes);
@@ -77,7 +78,7 @@ mode_t permissions(const TreeView& view, const Entry& entry, bool writable, Acce
 
 struct stat attributes(const TreeView& view, const Entry& entry, Ownership ownership) {
     const bool directory = entry.is_directory();
-    struct stat st = filled(entry, directory ? 0 : entry.content.size(), ownership.group);
+    struct stat st = filled(entry, directory ? 0 : entry.content.size(), ownership);
     st.st_mode = permissions(view, entry, ownership.writable, ownership.rules);
     st.st_mode |= directory ? S_IFDIR : S_IFREG;
     st.st_nlink = directory ? 2 + view.subdirectories(entry.inode) : 1;
@@ -89,7 +90,7 @@ struct stat attributes(const TreeView& view, const Entry& entry, Ownership owner
 }
 
 struct stat removed_attributes(const Entry& entry, mode_t last, Ownership ownership) {
-    struct stat st = filled(entry, entry.content.size(), ownership.group);
+    struct stat st = filled(entry, entry.content.size(), ownership);
     st.st_mode = last | S_IFREG;
     st.st_nlink = 0;
     return st;

@@ -33,6 +33,7 @@ struct Ownership {
     gid_t group = 0;
     bool writable = false;
     AccessRules rules = AccessRules::kPlain;
+    uid_t user = 0;
 };
 
 // The bits of the permissions alone.

@@ -62,7 +62,7 @@ Mount::~Mount() { stop(); }
 
 std::optional<std::string> Mount::open_session() {
     std::string words = "default_permissions,nosuid,nodev";
-    words += options_.allow_other ? ",allow_other" : "";
+    words += options_.user == 0 ? ",allow_other" : "";
     Arguments arguments(words);
     session_ = fuse_session_new(arguments.get(), &kernel_calls(), sizeof(fuse_lowlevel_ops),
                                 server_.get());

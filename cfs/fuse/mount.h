@@ -30,7 +30,7 @@ struct MountOptions {
     std::string path{};         // absolute
     gid_t group = 0;            // of everything that is shown
     std::uint64_t started = 0;  // when the daemon was, s, wall clock
-    bool allow_other = true;    // users but the one who runs this
+    uid_t user = 0;             // the owner of everything; only root's mount admits other users
     MountPointRules rules{};
     // A write failed, or the cluster refused another change or left its result open. `path` is
     // from the root of the mount. Called in any thread.

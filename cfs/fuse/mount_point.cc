@@ -64,7 +64,9 @@ std::optional<std::string> remove_dead(const std::string& path, const std::strin
     }
     // Nobody is behind it any more; whoever still uses it keeps only errors.
     if (::umount2(path.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
-        return path + ": cannot unmount the stale mount of a dead daemon: " + text_of(errno);
+        const int refusal = errno;
+        return path + ": cannot unmount the stale mount of a dead daemon: " + text_of(refusal) +
+               (refusal == EPERM ? ". Unmount it with fusermount3 -uz" : "");
     }
     return std::nullopt;
 }

@@ -27,9 +27,10 @@ struct RequestContext {
     InodeTable& inodes;
     Submitter& submitter;
     gid_t group = 0;  // of everything
+    uid_t user = 0;   // likewise
 
     [[nodiscard]] Ownership ownership() const {
-        return {group, files.writable(), files.access_rules()};
+        return {group, files.writable(), files.access_rules(), user};
     }
 
     [[nodiscard]] fuse_entry_param entry_reply(const FoundInode& found) const {

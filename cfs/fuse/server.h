@@ -23,7 +23,7 @@ struct Server {
     Server(Files& daemon, const MountOptions& options)
         : inodes(daemon),
           submitter(daemon, inodes, options.on_failed),
-          context{daemon, inodes, submitter, options.group},
+          context{daemon, inodes, submitter, options.group, options.user},
           virtual_files(context, options.started) {}
 
     InodeTable inodes;

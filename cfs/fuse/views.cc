@@ -97,6 +97,7 @@ struct stat view_attributes(const ViewEntry& view, std::size_t size, std::uint64
     struct stat st {};
     st.st_ino = raw(kernel_inode(view.kind));
     st.st_nlink = 1;
+    st.st_uid = ownership.user;
     st.st_gid = ownership.group;
     st.st_size = static_cast<off_t>(size);
     st.st_blksize = 4096;

@@ -32,6 +32,10 @@ if(ALL_DOORS_FOUND)
         PRIVATE quorate_options PkgConfig::ALL_DOORS PkgConfig::QB ${CMAKE_DL_LIBS})
 endif()
 
+# For the local cluster of ./quickstart, which those libraries cannot reach.
+add_executable(local_client local_client.cc)
+target_link_libraries(local_client PRIVATE quorate_options totem_ipc)
+
 # What the end-to-end tests look with and what they break.
 add_executable(token_watch token_watch.cc)
 target_link_libraries(token_watch PRIVATE quorate_options)

@@ -5,7 +5,6 @@
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
-#include <grp.h>
 #include <poll.h>
 #include <sys/stat.h>
 #include <thread>
@@ -16,6 +15,7 @@
 #include "cfs/api/service.h"
 #include "cfs/daemon/api/api_backend.h"
 #include "cfs/daemon/api/status_group.h"
+#include "cfs/daemon/file_group.h"
 #include "cfs/daemon/inbox.h"
 #include "cfs/daemon/instants.h"
 #include "totem/host/facts.h"
@@ -29,11 +29,6 @@ using totem::process::Severity;
 
 constexpr std::chrono::seconds kListenAgain{2};
 constexpr std::chrono::seconds kLookUpPauseMax{60};
-
-std::optional<std::uint32_t> reader_gid() {
-    const group* www = ::getgrnam("www-data");  // NOLINT(concurrency-mt-unsafe): the only caller
-    return www == nullptr ? std::nullopt : std::optional(www->gr_gid);
-}
 
 // The first address of this name that another node could use; empty if there is none.
 std::string address_of_host(const std::string& name) {
@@ -92,7 +87,7 @@ class ApiThread::Loop {
         }
         totem::process::raise_descriptor_limit();
         listen(clock_now());
-        if (!local) {
+        if (!local && around.line.name.empty()) {  // --name is no name of a host
             look_up_address();
         }
     }
@@ -199,7 +194,7 @@ class ApiThread::Loop {
     }
 
     Around around_;
-    const std::optional<std::uint32_t> reader_gid_ = reader_gid();
+    const std::optional<std::uint32_t> reader_gid_ = file_group();
     ApiBackend backend_;
     StatusGroup group_;
     RestartFlag restart_flag_;

@@ -44,6 +44,17 @@ TEST(CfsdOptions, RootMovesEverything) {
     EXPECT_TRUE(line.foreground && line.local && line.debug);
 }
 
+TEST(CfsdOptions, OnlyANodeBelowARootTakesAName) {
+    EXPECT_EQ(std::get<CommandLine>(parse({"--root", "/r", "--name", "n-2"})).node_name(), "n-2");
+    EXPECT_EQ(std::get<CommandLineExit>(parse({"--name", "n2"})).status, cfs::kExitUsage);
+    for (const std::string& name :
+         {std::string(), {"a/b"}, {".."}, {"a b"}, std::string(64, 'n')}) {
+        EXPECT_TRUE(
+            std::holds_alternative<CommandLineExit>(parse({"--root", "/r", "--name", name})))
+            << name;
+    }
+}
+
 TEST(CfsdOptions, EveryMountHasALockOfItsOwn) {
     const auto a = std::get<CommandLine>(parse({"--mount", "/a/b"}));
     const auto b = std::get<CommandLine>(parse({"--mount", "/a/c", "--database", "/x/y.db"}));
