@@ -9,8 +9,11 @@ if(NOT CMAKE_BUILD_TYPE)
     set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 
+# A build folder keeps its first choice, since a new launcher would compile every file again.
 find_program(QUORATE_CCACHE ccache)
-if(QUORATE_CCACHE)
+if(NOT QUORATE_CCACHE)
+    set(QUORATE_CCACHE OFF CACHE FILEPATH "The path of ccache, or OFF" FORCE)
+else()
     # With the sloppiness ccache needs to keep objects built from a precompiled header, and with
     # relative paths, so that all clones of the tree share one cache.
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros
@@ -18,7 +21,7 @@ if(QUORATE_CCACHE)
 endif()
 
 # The files of a target are compiled as one. Each further unit would spend about five seconds on the same headers.
-# Off where every file must be compiled by itself, as for clang-tidy.
+# Off where every file must be compiled by itself, as for clang-tidy and the preset edit.
 option(CMAKE_UNITY_BUILD "Compile files of a room together" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 # Only with Debian 12's compilers: the new warnings of another must not stop a user's build.
@@ -68,6 +71,25 @@ function(quorate_compile_alone)
     set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
+# quorate_cold(TARGET PATTERN): no message, write or simulated event waits for the files of TARGET that match. They
+# become a unit of their own with -O1, which compiles in about two thirds of the time.
+function(quorate_cold name pattern)
+    if(NOT CMAKE_UNITY_BUILD)
+        return()
+    endif()
+    get_target_property(hot ${name} SOURCES)
+    set(cold ${hot})
+    list(FILTER cold INCLUDE REGEX "^(${pattern})")
+    list(REMOVE_ITEM hot ${cold})
+    add_library(${name}_cold OBJECT ${cold})
+    foreach(property COMPILE_DEFINITIONS COMPILE_OPTIONS INCLUDE_DIRECTORIES LINK_LIBRARIES)
+        get_property(value TARGET ${name} PROPERTY ${property})
+        set_property(TARGET ${name}_cold PROPERTY ${property} ${value})
+    endforeach()
+    target_compile_options(${name}_cold PRIVATE -O1)
+    set_property(TARGET ${name} PROPERTY SOURCES ${hot} $<TARGET_OBJECTS:${name}_cold>)
+endfunction()
+
 option(QUORATE_COVERAGE "Count the lines of the cores that run, for gcov" OFF)
 
 # quorate_core(NAME SOURCES... [DEPENDS targets...]): a pure room: no exceptions, no RTTI, std only.
@@ -89,7 +111,7 @@ endfunction()
 # only the time of whoever waits for the compiler, who is most of a test run on a new machine.
 add_library(quorate_test_options INTERFACE)
 target_link_libraries(quorate_test_options INTERFACE quorate_options)
-target_compile_options(quorate_test_options INTERFACE -O1 -g1)
+target_compile_options(quorate_test_options INTERFACE $<IF:$<BOOL:$<TARGET_PROPERTY:QUORATE_SEARCH>>,-O1,-Og>)
 if(QUORATE_SANITIZE)
     target_compile_options(quorate_test_options INTERFACE -O0)
 endif()

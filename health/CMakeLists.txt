@@ -4,3 +4,5 @@ quorate_core(health_core
     health.cc config_problems.cc file_problems.cc quorum_problems.cc redundancy.cc write_watch.cc proxmox_problems.cc
     host_problems.cc start_problems.cc margins.cc notifier.cc margin_problems.cc sleep_problems.cc
     DEPENDS totem_core totem_group totem_link)
+# It runs after a fault, or for an administrator.
+target_compile_options(health_core PRIVATE -O1)

@@ -78,6 +78,7 @@ quorate_shell(quorate_sim
     DEPENDS sim_machines sim_checkers health_core Threads::Threads)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
+quorate_cold(quorate_sim "scenario/|experiment/")
 add_subdirectory(report)
 add_subdirectory(ask)
 
@@ -85,4 +86,4 @@ add_executable(totem-sim main.cc)
 target_link_libraries(totem-sim PRIVATE sim_ask quorate_sim quorate_options)
 target_compile_definitions(totem-sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 # No simulated event runs this code.
-target_compile_options(totem-sim PRIVATE -O1)
+target_compile_options(totem-sim PRIVATE -Og)

@@ -38,3 +38,8 @@ add_subdirectory(mutants)
 add_subdirectory(tidy)
 add_subdirectory(docs)
 add_subdirectory(e2e)
+
+# These spend their time in the test's own code, so it is optimised.
+set_target_properties(cfs_test_cluster cfs_replica_with_mutants cfs_replica_random_test cfs_replica_mutants_test
+    cfs_outages_test cfs_model_test reconfig_explorer_test reconfig_planner_explorer_test votequorum_option_table_test
+    totem_evs_chaos_test tidy_test PROPERTIES QUORATE_SEARCH ON)

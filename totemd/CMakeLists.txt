@@ -18,3 +18,5 @@ target_link_libraries(totemd PRIVATE totem_daemon_lib quorate_options fmt::fmt)
 foreach(target totem_daemon_lib totemd)
     target_compile_definitions(${target} PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 endforeach()
+quorate_cold(totem_daemon_lib
+    "configuration|fetched_config|options|preflight|start_check|report/[a-z]*_(text|report)|state/host_facts")

@@ -2,3 +2,5 @@
 quorate_shell(cfs_backup
     cfsd_reader.cc pmxcfs_reader.cc pmxcfs_writer.cc tree_stream.cc
     DEPENDS cfs_core cfs_store)
+# Its time goes into sqlite.
+target_compile_options(cfs_backup PRIVATE -O1)

@@ -13,7 +13,10 @@ quorate_shell(cfs_daemon_lib
     DEPENDS cfs_backup totem_net cfs_api cfs_config cfs_control cfs_core cfs_fuse cfs_history cfs_pmxcfs_guard cfs_store totem_client totem_config health_core totem_host totem_ipc totem_process Threads::Threads)
 target_link_libraries(cfs_daemon_lib PRIVATE CLI11::CLI11 fmt::fmt ${CMAKE_DL_LIBS})
 target_compile_definitions(cfs_daemon_lib PRIVATE QUORATE_RELEASE="${PROJECT_VERSION}")
+quorate_cold(cfs_daemon_lib
+    "asides|daemon|first_config|mode|mount_guard|opened_store|options|status_|web_access|config/|control/|pmxcfs/takeover|history/history_requests|alerts/store")
 
 add_executable(cfsd main.cc)
 target_link_libraries(cfsd PRIVATE cfs_daemon_lib quorate_options)
 target_compile_definitions(cfsd PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
+target_compile_options(cfsd PRIVATE -O1)

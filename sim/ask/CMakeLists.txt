@@ -6,4 +6,4 @@ quorate_shell(sim_ask
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(sim_ask PRIVATE nlohmann_json::nlohmann_json)
 # No simulated event runs this code.
-target_compile_options(sim_ask PRIVATE -O1)
+target_compile_options(sim_ask PRIVATE -Og)

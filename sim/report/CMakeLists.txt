@@ -17,4 +17,4 @@ target_compile_definitions(sim_report PRIVATE QUORATE_VERSION="${PROJECT_VERSION
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(sim_report PRIVATE nlohmann_json::nlohmann_json)
 # No simulated event runs this code.
-target_compile_options(sim_report PRIVATE -O1)
+target_compile_options(sim_report PRIVATE -Og)

@@ -3,3 +3,5 @@ quorate_shell(totem_host facts.cc history.cc mount_table.cc config_file.cc confi
     DEPENDS totem_config totem_file)
 # Owning a descriptor and syncing a file, for modules that need nothing else of totem/host and totem/net.
 quorate_shell(totem_file durable_file.cc ../net/file_descriptor.cc)
+# It runs at a start and at a reload.
+target_compile_options(totem_host PRIVATE -O1)

@@ -2,3 +2,5 @@
 quorate_shell(totem_process last_words.cc log.cc log_routes.cc process.cc read_file.cc time_of_day.cc
     fatal_error.cc child_process.cc helper_process.cc probe.cc DEPENDS totem_file totem_config)
 target_link_libraries(totem_process PRIVATE spdlog::spdlog fmt::fmt)
+# No message waits for this code.
+target_compile_options(totem_process PRIVATE -O1)
