@@ -12,6 +12,7 @@ function(quorate_lab_test name script)
 endfunction()
 
 quorate_lab_test(e2e_lab ${CMAKE_CURRENT_SOURCE_DIR}/lab_test.py)
+quorate_lab_test(e2e_local_cluster ${CMAKE_CURRENT_SOURCE_DIR}/local_cluster_test.py OnALabMachine)
 quorate_lab_test(e2e_ring ${CMAKE_CURRENT_SOURCE_DIR}/ring_test.py)
 quorate_lab_test(e2e_load ${CMAKE_CURRENT_SOURCE_DIR}/load_test.py)
 quorate_lab_test(e2e_cold_start ${CMAKE_CURRENT_SOURCE_DIR}/cold_start_test.py)
@@ -108,10 +109,11 @@ foreach(judge traces frames twin_judge)
     add_test(NAME interop_${judge}
         COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/interop/${judge}_test.py -v)
 endforeach()
+add_test(NAME first_steps COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/packaging/first_steps_test.py -v)
 add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test)
 add_test(NAME planted_lint COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v)
 # These need nothing built.
-set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer planted_lint move_notes move_decisions
+set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer first_steps planted_lint move_notes move_decisions
     PROPERTIES LABELS standalone)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})
