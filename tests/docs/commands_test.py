@@ -33,9 +33,10 @@ VERBATIM = {
 OTHERWISE = {
     "./check": ("check", "stage_unit()"),  # it runs this test
     "./quickstart": (QUICKSTART_TEST, "./quickstart >/dev/null"),
+    "./quickstart --local": ("tests/e2e/local_cluster_test.py", '"quickstart", "--local"'),
+    "./check --only e2e_load": ("tests/e2e/CMakeLists.txt", "quorate_lab_test(e2e_load "),
+    "./check --only e2e_ring": ("tests/e2e/CMakeLists.txt", "quorate_lab_test(e2e_ring "),
     "pvecm sleep": ("tests/e2e/sleep_test.py", 'pvecm(node, "sleep", "-yes")'),
-    "totemctl sleep": ("tests/e2e/sleep_test.py", '"totemctl", "sleep", "--yes"'),
-    "pvecm status -watch": ("tests/e2e/sleep_test.py", '"status", "-watch"'),
     "totemctl cfg -s": ("tests/e2e/knet_cluster_test.py", '"totemctl", "cfg", "-s"'),
     "packaging/need build": (FRESH_ROOT_TEST, "mapfile -t steps"),
     "cmake --preset programs && cmake --build --preset programs": (FRESH_ROOT_TEST, "mapfile -t steps"),
@@ -43,6 +44,8 @@ OTHERWISE = {
     "cmake --preset programs && cmake --build --preset programs --target totem-sim": (FRESH_ROOT_TEST, "README.md"),
     "cmake --build build --target uninstall": ("packaging/install_test", '--build "$build" --target uninstall'),
     "build/bin/totem-sim run --nodes 5 --seed 1 --seconds 60 --faults full":
+        ("tests/e2e/readme_test.py", "def test_without_root"),
+    "build/bin/totem-sim latency --nodes 3 --round-trip 2ms,40ms":
         ("tests/e2e/readme_test.py", "def test_without_root"),
     "build/bin/totem-sim partition --nodes 5 --sites 2 --latency 8ms --loss 0.5% --report cut.html":
         ("tests/sim/commands_test.py", "def test_the_readme_shows_what_its_command_prints"),

@@ -1,4 +1,4 @@
-"""The README's simulator command, and the guide's first cluster on the machines of a lab, with what they print.
+"""The README's simulator commands, and the guide's first cluster on the machines of a lab, with what they print.
 
 These machines have no systemd, so services are started by hand. guide_test.py follows the whole guide with the package.
 """
@@ -30,10 +30,12 @@ class Readme(machines.MachinesTest):
 
     def test_without_root(self):
         with open(os.path.join(harness.SOURCE, "README.md")) as file:
-            command = re.search(r"^build/bin/(totem-sim .*)$", file.read(), re.M).group(1).split()
-        done = subprocess.run([os.path.join(harness.BIN, command[0]), *command[1:]], text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60)
-        self.assertEqual(0, done.returncode, done.stdout)
+            commands = re.findall(r"^build/bin/totem-sim (.*)$", file.read(), re.M)
+        self.assertEqual([command.split()[0] for command in commands], ["run", "latency"])
+        for command in commands:
+            done = subprocess.run([os.path.join(harness.BIN, "totem-sim"), *command.split()], text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60)
+            self.assertEqual(0, done.returncode, done.stdout)
 
     def systemctl(self, node, what, *services):
         if what == "start":
