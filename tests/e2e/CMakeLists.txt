@@ -104,6 +104,7 @@ set_tests_properties(interop_tools interop_tools_situations e2e_load e2e_admin e
 add_test(NAME e2e_write_history COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/write_history_test.py -v)
 add_test(NAME move_decisions COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_decisions_test.py -v)
+add_test(NAME apt_hook COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/apt_hook_test.py -v)
 add_test(NAME move_notes COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_notes_test.py -v)
 foreach(judge traces frames twin_judge)
     add_test(NAME interop_${judge}
@@ -113,7 +114,7 @@ add_test(NAME first_steps COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/p
 add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test)
 add_test(NAME planted_lint COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v)
 # These need nothing built.
-set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer first_steps planted_lint move_notes move_decisions
+set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer first_steps planted_lint apt_hook move_notes move_decisions
     PROPERTIES LABELS standalone)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})
