@@ -73,6 +73,10 @@ KnetConfig build_knet(const FlatConfig& flat, Report& report) {
     const bool secauth = flat.text("totem.secauth") == "on";
     knet.crypto_model = flat.text("totem.crypto_model", knet.crypto_model);
     knet.crypto_cipher = flat.text("totem.crypto_cipher", secauth ? "aes256" : "none");
+    // libknet's other spelling, as in aes-256-cbc, must not count as another cipher.
+    if (knet.crypto_cipher.starts_with("aes-")) {
+        knet.crypto_cipher = "aes" + knet.crypto_cipher.substr(4, 3);
+    }
     knet.crypto_hash = flat.text("totem.crypto_hash", secauth ? "sha256" : "none");
     if (!flat.is_bad("totem.crypto_cipher") && !flat.is_bad("totem.crypto_hash")) {
         check_crypto(flat, knet, report);

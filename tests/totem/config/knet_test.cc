@@ -74,6 +74,14 @@ TEST(KnetFile, DscpIsANumberOrAName) {
     }
 }
 
+TEST(KnetFile, ACipherHasTwoSpellings) {
+    for (const std::string bits : {"128", "192", "256"}) {
+        const std::string lines = " secauth: on\n crypto_cipher: aes-" + bits;
+        EXPECT_EQ(algorithms(lines + "-cbc\n"), "nss aes" + bits + " sha256");
+        EXPECT_NE(refusal(knet_file(lines + "-ctr\n")).find("Invalid cipher"), std::string::npos);
+    }
+}
+
 TEST(KnetFile, CryptoLinesOverrideSecauth) {
     EXPECT_EQ(algorithms(""), "nss none none");
     EXPECT_EQ(algorithms(" secauth: on\n"), "nss aes256 sha256");
