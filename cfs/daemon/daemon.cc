@@ -135,11 +135,10 @@ std::optional<Failure> Daemon::open_all() {
     MountOptions options;
     options.path = line_.mount_path();
     options.started = static_cast<std::uint64_t>(std::time(nullptr));
-    options.on_failed = [this](const std::string& path, int error) {
+    options.on_failed = [this](const std::string& path, int error, const std::string& why) {
         say(Severity::kWarning,
             fmt::format("writing to {} failed: {}{}", json_quoted(line_.mount_path() + path),
-                        std::generic_category().message(error),
-                        error == ETIMEDOUT ? "; the change may or may not take effect" : ""));
+                        std::generic_category().message(error), why.empty() ? "" : "; " + why));
     };
     options.on_ended = [this] { fail(line_.mount_path() + " was unmounted"); };
     // A directory that --mount names may be a typing error, so it is left as it is.

@@ -33,8 +33,8 @@ struct MountOptions {
     uid_t user = 0;             // the owner of everything; only root's mount admits other users
     MountPointRules rules{};
     // A write failed, or the cluster refused another change or left its result open. `path` is
-    // from the root of the mount. Called in any thread.
-    std::function<void(const std::string& path, int error)> on_failed{};
+    // from the root of the mount, and `why` may be empty. Called in any thread.
+    std::function<void(const std::string& path, int error, const std::string& why)> on_failed{};
     // Somebody unmounted it while it was running. Called in the mount's thread.
     std::function<void()> on_ended{};
 };

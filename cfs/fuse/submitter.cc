@@ -142,23 +142,24 @@ void Submitter::refuse(fuse_req_t request, Inode inode, int error) {
     fuse_reply_err(request, error);
 }
 
-void Submitter::refuse(fuse_req_t request, const Change& change, int error) {
-    log(path_of(inodes_, change), error);
+void Submitter::refuse(fuse_req_t request, const Change& change, int error,
+                       const std::string& why) {
+    log(path_of(inodes_, change), error, why);
     fuse_reply_err(request, error);
 }
 
-void Submitter::log(const std::string& path, int error) {
+void Submitter::log(const std::string& path, int error, const std::string& why) {
     const auto now = std::chrono::steady_clock::now();
     {
         const std::lock_guard lock(mutex_);
-        if (last_logged_ == std::pair{path, error} && now < logged_at_ + kLogAgain) {
+        if (last_logged_ == std::pair{path + why, error} && now < logged_at_ + kLogAgain) {
             return;
         }
-        last_logged_ = {path, error};
+        last_logged_ = {path + why, error};
         logged_at_ = now;
     }
     if (log_) {
-        log_(path, error);
+        log_(path, error, error == ETIMEDOUT ? "the change may or may not take effect" : why);
     }
 }
 

@@ -23,7 +23,8 @@ namespace cfs {
 
 class Submitter {
   public:
-    using FailureLog = std::function<void(const std::string& path, int error)>;
+    using FailureLog =
+        std::function<void(const std::string& path, int error, const std::string& why)>;
     struct Then {
         // Answers the request through pending(). `inode` is what the change made or changed.
         std::function<void(Ticket ticket, Inode inode)> succeeded;
@@ -45,7 +46,7 @@ class Submitter {
     void send(const Wish& wish, Files::Completion ended);
     // Fails a request for a change of `inode` that cannot be submitted, and logs that.
     void refuse(fuse_req_t request, Inode inode, int error);
-    void refuse(fuse_req_t request, const Change& change, int error);
+    void refuse(fuse_req_t request, const Change& change, int error, const std::string& why = {});
 
     // As Pending::let_killed_go(). What those callers have asked for is not sent any more.
     [[nodiscard]] int let_killed_go();
@@ -54,7 +55,7 @@ class Submitter {
 
   private:
     void fail(Ticket ticket, const Change& change, const Done& done);
-    void log(const std::string& path, int error);
+    void log(const std::string& path, int error, const std::string& why = {});
 
     Files& files_;
     const InodeTable& inodes_;

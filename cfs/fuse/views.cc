@@ -21,14 +21,21 @@ constexpr std::array<Limit, 4> kLimits{{{"file_bytes", &Limits::file_bytes_max},
                                         {"inodes", &Limits::inodes_max},
                                         {"name_bytes", &Limits::name_bytes_max}}};
 
+constexpr std::string_view kLimitBlanks = " \t\r";
+
+std::string_view without_blanks(std::string_view text) {
+    text.remove_prefix(std::min(text.find_first_not_of(kLimitBlanks), text.size()));
+    return text.substr(0, text.find_last_not_of(kLimitBlanks) + 1);
+}
+
 // "NAME NUMBER"
 bool take_limit(std::string_view line, Limits& limits) {
-    const std::size_t space = line.find(' ');
+    const std::size_t space = line.find_first_of(kLimitBlanks);
     const auto* const limit = std::ranges::find(kLimits, line.substr(0, space), &Limit::name);
     if (space == std::string_view::npos || limit == kLimits.end()) {
         return false;
     }
-    const std::string_view digits = line.substr(space + 1);
+    const std::string_view digits = without_blanks(line.substr(space));
     return std::visit(
         [&](auto member) {
             auto& value = limits.*member;
@@ -119,15 +126,28 @@ std::optional<bool> parse_debug(std::string_view text, std::uint64_t offset) {
     return text == "1\n";
 }
 
-std::optional<Limits> parse_limits(std::string_view text, std::uint64_t offset, Limits present) {
-    bool good = offset == 0 && text.ends_with('\n');
-    while (good && !text.empty()) {
-        const std::size_t end = text.find('\n');
-        good = take_limit(text.substr(0, end), present);
-        text.remove_prefix(end + 1);
+totem::Result<Limits, std::string> parse_limits(std::string_view text, Limits present) {
+    text.remove_prefix(text.starts_with("\xEF\xBB\xBF") ? 3 : 0);
+    if (!text.empty() && text.back() >= '0' && text.back() <= '9') {
+        return totem::Unexpected<std::string>{
+            "end the last line with a newline, since its number may be cut off"};
     }
-    good = good && valid(present) && present.file_bytes_max <= kFileBytesMax;
-    return good ? std::optional(present) : std::nullopt;
+    while (!text.empty()) {
+        const std::size_t end = std::min(text.find('\n'), text.size());
+        const std::string_view line = without_blanks(text.substr(0, end));
+        if (!line.empty() && !take_limit(line, present)) {
+            return totem::Unexpected<std::string>{
+                "each line must be file_bytes, total_bytes, inodes or name_bytes, and a number "
+                "without a unit"};
+        }
+        text.remove_prefix(std::min(end + 1, text.size()));
+    }
+    if (!valid(present) || present.file_bytes_max > kFileBytesMax) {
+        return totem::Unexpected{"file_bytes must be at most " + std::to_string(kFileBytesMax) +
+                                 ", name_bytes from 1 to " + std::to_string(kNameBytesCeiling) +
+                                 ", and inodes at least 1"};
+    }
+    return present;
 }
 
 std::string limits_text(const Limits& limits) {

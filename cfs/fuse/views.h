@@ -12,6 +12,7 @@
 
 #include "cfs/core/tree/types.h"
 #include "cfs/fuse/attributes.h"
+#include "totem/core/result.h"
 
 namespace cfs {
 
@@ -53,10 +54,10 @@ struct ViewEntry {
 
 // What was written to .debug: "0\n" or "1\n" at offset 0; absent: anything else.
 [[nodiscard]] std::optional<bool> parse_debug(std::string_view text, std::uint64_t offset);
-// What was written to .limits at offset 0: lines "NAME NUMBER" in the words of limits_text(), put
-// into `present`; absent: anything else, or what no limit can be.
-[[nodiscard]] std::optional<Limits> parse_limits(std::string_view text, std::uint64_t offset,
-                                                 Limits present);
+// One write to .limits: whole lines "NAME NUMBER" in the words of limits_text(), put into
+// `present`. Its offset does not matter, since a shell writes line by line.
+[[nodiscard]] totem::Result<Limits, std::string> parse_limits(std::string_view text,
+                                                              Limits present);
 [[nodiscard]] std::string limits_text(const Limits& limits);
 
 }  // namespace cfs

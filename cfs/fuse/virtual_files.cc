@@ -165,7 +165,7 @@ void VirtualFiles::read(fuse_req_t request, const fuse_file_info& info, std::siz
 void VirtualFiles::write(fuse_req_t request, const ViewEntry& file, std::string_view text,
                          std::uint64_t offset) {
     if (file.kind == ViewKind::kLimits) {
-        write_limits(request, text, offset);
+        write_limits(request, text);
         return;
     }
     const auto on = file.kind == ViewKind::kDebug ? parse_debug(text, offset) : std::nullopt;
@@ -177,10 +177,10 @@ void VirtualFiles::write(fuse_req_t request, const ViewEntry& file, std::string_
     fuse_reply_write(request, text.size());
 }
 
-void VirtualFiles::write_limits(fuse_req_t request, std::string_view text, std::uint64_t offset) {
-    const auto limits = parse_limits(text, offset, context_.inodes.view()->limits());
+void VirtualFiles::write_limits(fuse_req_t request, std::string_view text) {
+    const auto limits = parse_limits(text, context_.inodes.view()->limits());
     if (!limits) {
-        fuse_reply_err(request, EINVAL);
+        context_.submitter.refuse(request, SetLimits{}, EINVAL, limits.error());
         return;
     }
     const auto in_force = [this, size = text.size()](Ticket ticket, Inode /*inode*/) {

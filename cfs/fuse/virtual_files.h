@@ -56,7 +56,7 @@ class VirtualFiles {
     [[nodiscard]] bool check_waits(const struct stat& link, std::chrono::nanoseconds waited) const;
     [[nodiscard]] std::shared_ptr<const std::string> guest_list();
     [[nodiscard]] struct stat attributes_of(const ViewEntry& file);
-    void write_limits(fuse_req_t request, std::string_view text, std::uint64_t offset);
+    void write_limits(fuse_req_t request, std::string_view text);
 
     RequestContext context_;
     const std::uint64_t started_;

@@ -56,6 +56,22 @@ class Writes(files.FilesTest):
             self.assertEqual([line for line in lines if line.startswith(name)],
                              ["%s line %d" % (name, i) for i in range(1, 201)])
 
+    def limits_are_taken_as_people_write_them(self):
+        def write(text):
+            script = 'printf "$0" 2>/dev/null >%s/.limits' % MOUNT  # bash writes each line by itself
+            return self.lab.popen(1, "bash", "-c", script, text).wait(30)
+        forms = ("inodes %d\r\n", "inodes %d \n", "\n inodes\t%d\n\n", "\ufeffinodes %d\n",
+                 "inodes %d\nname_bytes 256\n")
+        for number, form in enumerate(forms, 300000):
+            self.assertEqual(write(form % number), 0, form)
+            self.assertIn("inodes %d\n" % number, self.read(1, ".limits"))
+        before = self.read(1, ".limits")
+        for text, why in (("inodes 30", "end the last line with a newline"), ("inodes 1M\n", "each line must be"),
+                          ("inodes 0\n", "file_bytes must be at most")):
+            self.assertNotEqual(write(text), 0)
+            self.wait_log(1, '.limits" failed: Invalid argument; ' + why)
+        self.assertEqual(self.read(1, ".limits"), before)
+
     def a_write_survives_the_death_of_cfsd(self):
         self.assertEqual(self.write_through(self.hold(1, "synced", "O_SYNC"), "stored"), 0)
         self.kill(1)
@@ -92,6 +108,7 @@ class Writes(files.FilesTest):
     def test_three_nodes(self):
         self.ring([OURS] * 3)
         self.appends_of_two_nodes_are_all_there()
+        self.limits_are_taken_as_people_write_them()
         self.a_write_survives_the_death_of_cfsd()
         self.a_write_that_is_cut_off_fails()
         self.a_file_of_the_discarded_side_is_stale()

@@ -135,7 +135,7 @@ void Mounted::SetUp() {
     options.path = point;
     options.group = kGroup;
     options.started = 4711;
-    options.on_failed = [this](const std::string& path, int error) {
+    options.on_failed = [this](const std::string& path, int error, const std::string& /*why*/) {
         const std::lock_guard lock(mutex_);
         failures_.emplace_back(path, error);
     };
