@@ -106,6 +106,14 @@ std::string kept_archive_path(const Context& context) {
     return membership::mount_of(context) / "priv/qnetd.tar.gz";
 }
 
+void report_reuse(const Context& context, const std::string& source) {
+    context.out << "Reusing the certificate authority in '" << source << "'.\n"
+                << "To get a new one, as after a leak, run this, and then repeat the setup with\n"
+                   "-force and -archive FILE, where FILE does not exist yet:\n\n"
+                << "    rm -f " << kept_archive_path(context) << "\n\n"
+                << std::flush;
+}
+
 std::optional<std::string> keep_archive(const Context& context, const std::string& bytes) {
     const std::string path = kept_archive_path(context);
     if (const auto kept = read_text(path); kept && *kept == bytes) {
@@ -136,11 +144,13 @@ std::optional<std::string> write_new_archive(const Context& context, const std::
         return "-archive: name a file outside " + mount + ", such as /root/qnetd.tar.gz";
     }
     const std::string kept = kept_archive_path(context);
-    const auto bytes = std::filesystem::exists(kept, ignored)
-                           ? read_text(kept)
-                           : run_certutil(std::string{kMakeDatabase}, {});
+    const bool reuses = std::filesystem::exists(kept, ignored);
+    const auto bytes = reuses ? read_text(kept) : run_certutil(std::string{kMakeDatabase}, {});
     if (!bytes) {
         return bytes.error();
+    }
+    if (reuses) {
+        report_reuse(context, kept);
     }
     const auto error = keep_archive(context, *bytes);
     return error ? error : create_file(path, kQnetdArchiveMode, std::as_bytes(std::span(*bytes)));
@@ -210,13 +220,19 @@ QnetdArchive::Result<QnetdArchive> QnetdArchive::open(const Context& context,
         return totem::Unexpected{"cannot make '" + path + "' private - " +
                                  std::generic_category().message(errno)};
     }
+    if (archive) {
+        report_reuse(context, path);
+    }
     return archive;
 }
 
 std::optional<QnetdArchive> QnetdArchive::used_by(const Context& context, const std::string& host) {
     auto archive = read(kept_archive_path(context));
-    return archive && !check_qnetd(host, archive->authority_) ? std::optional{std::move(*archive)}
-                                                              : std::nullopt;
+    if (!archive || check_qnetd(host, archive->authority_)) {
+        return std::nullopt;
+    }
+    report_reuse(context, kept_archive_path(context));
+    return std::move(*archive);
 }
 
 std::optional<std::string> QnetdArchive::await_qnetd(Context& context, const std::string& host,

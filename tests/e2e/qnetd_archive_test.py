@@ -53,9 +53,9 @@ class Archive(changes.ChangeTest):
             printed += line
         return printed
 
-    def begin(self, node, text):
+    def begin(self, node, text, options=""):
         """Starts the setup, and returns it with its output up to `text`."""
-        child = self.lab.background(node, "timeout", "120", "sh", "-c", "cd /run; echo $$; exec " + SETUP)
+        child = self.lab.background(node, "timeout", "120", "sh", "-c", "cd /run; echo $$; exec " + SETUP + options)
         return child, self.read_until(child, text)
 
     def copy(self, source, target, path=ARCHIVE):
@@ -90,8 +90,9 @@ class Archive(changes.ChangeTest):
         self.assert_votes([1, 2])
         self.assertEqual(lab.shell(NAS, "find /etc/corosync/qnetd/nssdb -perm /o=rwx"), "")
 
-    def unpack_while_it_waits(self):
-        child, _ = self.begin(1, "waiting for")
+    def unpack_while_it_waits(self, options=""):
+        child, printed = self.begin(1, "waiting for", options)
+        self.assertNotIn("Reusing", printed)
         self.copy(1, NAS)
         self.lab.shell(NAS, "cd /run\n" + "\n".join(UNPACK))
         return child
@@ -103,11 +104,26 @@ class Archive(changes.ChangeTest):
         lab.pvecm(2, "qdevice", "remove")
         lab.pvecm(4, "add", "node2")
         lab.pvecm(1, "leave")
-        lab.pvecm(4, "qdevice", "setup", "10.99.0.3")
+        self.assertIn("Reusing the certificate authority", lab.pvecm(4, "qdevice", "setup", "10.99.0.3"))
         self.assert_votes([2, 4])
         lab.stop_daemons(2, ["corosync-qdevic", "cfsd", "totemd"], "KILL")
         wait_for("quorum alone", lambda: (lab.members(4) or ())[::2] == (True, (3,)), 60)  # its id is 3
         lab.wait_writable([4])
+
+    def test_a_leaked_archive_is_replaced(self):
+        lab = self.start_with_nas()
+        self.assertEqual(self.unpack_while_it_waits().wait(), 0)
+        authority = "certutil -L -d sql:/etc/corosync/%s/nssdb -n 'QNet CA' -a"
+        leaked = lab.shell(NAS, authority % "qnetd")
+        lab.pvecm(1, "qdevice", "remove")
+        printed = lab.pvecm(1, "qdevice", "setup", "10.99.0.3", "-archive", "/run/second.tar.gz", "-force")
+        self.assertIn("Reusing the certificate authority in '/etc/pve/priv/qnetd.tar.gz'", printed)
+
+        lab.shell(1, re.search(r"rm -f .*", printed).group() + " " + ARCHIVE)
+        self.assertEqual(self.unpack_while_it_waits(" -force").wait(), 0)
+        self.assert_votes([1, 2])
+        for node, store in (1, "qdevice/net"), (2, "qdevice/net"), (NAS, "qnetd"):
+            self.assertNotIn(leaked, lab.shell(node, authority % store))
 
     def test_the_archive_that_a_release_has_stored(self):
         lab = self.start_with_nas()
@@ -141,7 +157,7 @@ class Archive(changes.ChangeTest):
         lab.pvecm(2, *setup, ARCHIVE)
         self.assert_votes([1, 2])
         self.assertRegex(self.refused(2, *setup, ARCHIVE), "^QDevice already configured! .* -force")
-        lab.pvecm(2, *setup, ARCHIVE, "-force")
+        self.assertIn("Reusing the certificate authority in '%s'" % ARCHIVE, lab.pvecm(2, *setup, ARCHIVE, "-force"))
         self.assert_votes([1, 2])
 
     @harness.long_only
