@@ -18,11 +18,15 @@ struct Reference {
 };
 // An object refers only to kinds that come later in this list.
 constexpr std::array kReferences{Reference{"zone", {"sdn/zones.cfg", "SDN zone"}},
-                                 Reference{"controller", {"sdn/controllers.cfg", "SDN controller"}},
-                                 Reference{"fabric", {"sdn/fabrics.cfg", "SDN fabric"}},
                                  Reference{"ipam", {"sdn/ipams.cfg", "IPAM"}},
                                  Reference{"dns", {"sdn/dns.cfg", "DNS server"}},
                                  Reference{"reversedns", {"sdn/dns.cfg", "DNS server"}}};
+
+// Together they make the node's routing. Many of their sections take effect although no zone names
+// them, such as a node's entry in a fabric, or its BGP controller.
+constexpr std::array kRouting{
+    Kind{"sdn/controllers.cfg", "SDN controller"}, Kind{"sdn/fabrics.cfg", "SDN fabric"},
+    Kind{"sdn/route-maps.cfg", "route map"}, Kind{"sdn/prefix-lists.cfg", "prefix list"}};
 
 // What a section means on that node, whatever the order of its lines and options.
 std::set<Lines> meaning_of(const Section& section, const std::string& node) {
@@ -46,6 +50,15 @@ Sections sdn_objects(const Files& files, const Kind& kind) {
     return sections ? std::move(*sections) : Sections{};
 }
 
+void check_routing(const Sides& sides, Lines& problems) {
+    for (const Kind& kind : kRouting) {
+        problems.push_back(definition_problem(kind, "", sides));  // if the file is invalid
+        for (const auto& [name, section] : sdn_objects(sides.own, kind)) {
+            problems.push_back(definition_problem(kind, name, sides));
+        }
+    }
+}
+
 void check_references(Section vnet, const Sides& sides, Lines& problems) {
     for (const auto& [key, kind] : kReferences) {
         if (const std::string name = vnet.value(key); !name.empty()) {
@@ -53,6 +66,11 @@ void check_references(Section vnet, const Sides& sides, Lines& problems) {
             std::ranges::copy(sdn_objects(sides.own, kind)[name].properties,
                               std::back_inserter(vnet.properties));
         }
+    }
+    if (std::ranges::any_of(vnet.properties, [](const Property& property) {
+            return is_one_of(property.key, "controller secondary-controllers fabric");
+        })) {
+        check_routing(sides, problems);
     }
 }
 

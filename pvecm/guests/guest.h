@@ -20,6 +20,7 @@ struct Sides {
     std::string node;
     // The addresses of a host name, as the joining node sees them.
     std::function<Lines(const std::string&)> resolve = [](const std::string&) { return Lines{}; };
+    Lines addresses = {};  // of the joining node
 
     [[nodiscard]] std::string directory() const { return "nodes/" + node + '/'; }
 };

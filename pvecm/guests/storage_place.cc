@@ -35,6 +35,10 @@ constexpr std::array kFamilies{Family{"dir btrfs", "path"},
                                Family{"cephfs", "fs-name subdir"},
                                Family{"pbs", "datastore namespace"}};
 
+// The types whose volumes are files, block devices, and Ceph images.
+constexpr std::array kVolumeForms{"dir btrfs nfs cifs glusterfs cephfs",
+                                  "lvm lvmthin zfspool zfs iscsi iscsidirect", "rbd"};
+
 using Settings = std::map<std::string, std::string>;
 
 std::string one_spelling(const std::string& key, const std::string& value) {
@@ -136,6 +140,51 @@ std::set<std::string> servers_of(const Section& storage, const Files& files, con
     return all;
 }
 
+bool is_served_here(const std::set<std::string>& servers, const Sides& sides) {
+    return std::ranges::any_of(servers, [&sides](const std::string& server) {
+        return server == lowered(sides.node) || server.starts_with("127.") ||
+               std::ranges::count(sides.addresses, server) != 0;
+    });
+}
+
+// Whether `remote` names the directory or pool of `local`.
+bool is_export_of(const Section& remote, const Section& local) {
+    const auto same = [&](const char* remote_key, const char* local_key) {
+        return split(remote.value(remote_key), "/") == split(local.value(local_key), "/");
+    };
+    return (remote.type == "nfs" && is_one_of(local.type, "dir btrfs") && same("export", "path")) ||
+           (remote.type == "zfs" && local.type == "zfspool" && same("pool", "pool"));
+}
+
+// An unknown type may have volumes of any form.
+bool may_share_volumes(const Section& one, const Section& other) {
+    const auto form_of = [](const Section& storage) {
+        return std::ranges::find_if(
+            kVolumeForms, [&](const char* types) { return is_one_of(storage.type, types); });
+    };
+    return form_of(one) == form_of(other) || form_of(one) == kVolumeForms.end() ||
+           form_of(other) == kVolumeForms.end();
+}
+
+// A share has a name of its own, NFS 4 has a root of its own, and a shared directory may be a mount
+// of anything.
+bool may_be_one_place(const Section& one, const Section& other, bool one_machine) {
+    if (is_local(one) && is_local(other)) {
+        return one.type == "dir" && other.type == "dir" && one.has_on("shared") &&
+               other.has_on("shared");
+    }
+    const bool named_alike =
+        lowered(place_on_server(one).back()) == lowered(place_on_server(other).back());
+    if (one.type == other.type) {
+        return one.type == "nfs" && one_machine && named_alike;
+    }
+    const auto is_mount = [](const Section& storage) {
+        return storage.type == "dir" && storage.has_on("shared");
+    };
+    return may_share_volumes(one, other) &&
+           (one_machine || named_alike || is_mount(one) || is_mount(other));
+}
+
 }  // namespace
 
 bool is_local(const Section& storage) {
@@ -166,14 +215,19 @@ std::string settings_text(const Section& storage) {
 }
 
 Likeness compare_places(const Section& own, const Section& theirs, const Sides& sides) {
-    if (place_on_server(own) != place_on_server(theirs)) {
-        return Likeness::kDifferent;
-    }
     const std::set<std::string> here = servers_of(own, sides.own, sides);
     const std::set<std::string> there = servers_of(theirs, sides.cluster, sides);
-    return here == there || std::ranges::find_first_of(here, there) != here.end()
-               ? Likeness::kSame
-               : Likeness::kOtherServer;
+    const bool one_server = std::ranges::find_first_of(here, there) != here.end();
+    if (place_on_server(own) == place_on_server(theirs)) {
+        return here == there || one_server ? Likeness::kSame : Likeness::kOtherServer;
+    }
+    const bool both_here = (is_local(own) || is_served_here(here, sides)) &&
+                           (is_local(theirs) || is_served_here(there, sides));
+    if (both_here && (is_export_of(theirs, own) || is_export_of(own, theirs))) {
+        return Likeness::kExported;
+    }
+    return may_be_one_place(own, theirs, one_server || both_here) ? Likeness::kPossible
+                                                                  : Likeness::kDifferent;
 }
 
 }  // namespace pvecm::guests

@@ -20,7 +20,9 @@ namespace pvecm::guests {
 
 enum class Likeness : std::uint8_t {
     kDifferent,
+    kPossible,     // the entries do not show whether they are two ways to one place
     kOtherServer,  // the servers have no address in common, but one machine may have several
+    kExported,     // this node is the server of one, and exports the place of the other
     kSame,
 };
 // Whether a storage of this node and one of the cluster would show the same volumes on this node.

@@ -81,9 +81,14 @@ class StorageMerge {
     // A new name helps only if the places differ. Otherwise one place would have two names.
     std::string remedy_for_difference(const std::string& name, const Section& theirs) {
         const Likeness likeness = compare_places(own_.at(name), theirs, sides_);
-        if (likeness == Likeness::kSame || name == "local") {
+        if (likeness == Likeness::kSame || likeness == Likeness::kExported || name == "local") {
             return "Make the two entries equal, by editing storage.cfg on the side whose volumes "
                    "do not depend on the difference";
+        }
+        if (likeness == Likeness::kPossible) {
+            return "If that is one place, make the two entries equal. Otherwise give it a new "
+                   "name" +
+                   how_to_rename(name);
         }
         return (likeness == Likeness::kOtherServer
                     ? "If that is one server, write it alike on both sides. Otherwise give it a "
@@ -109,30 +114,41 @@ class StorageMerge {
     bool check_other_names(const std::string& name, const Section& storage) {
         const std::size_t before = plan_.problems.size();
         for (const auto& [other, theirs] : theirs_) {
-            const auto own = own_.find(other);
-            const bool has_both = own != own_.end() && own->second.applies_to(sides_.node);
-            if (other == name || (!has_both && !theirs.applies_to(sides_.node))) {
-                continue;
-            }
-            const bool nothing_new = has_both && theirs_.contains(name) &&
-                                     holds_disks(own->second) && holds_disks(own_.at(name));
-            const bool disks = holds_disks(storage) && holds_disks(theirs) && !nothing_new;
-            const Likeness likeness =
-                disks ? compare_places(own_.at(name), theirs, sides_) : Likeness::kDifferent;
-            // Two storages that are mounted in one place would hide each other.
-            const bool hides =
-                !has_both && !theirs_.contains(name) && !(is_local(storage) && is_local(theirs)) &&
-                !storage.value("path").empty() && storage.value("path") == theirs.value("path");
-            if (likeness == Likeness::kSame) {
-                refuse_second_name(name, other);
-            } else if (hides) {
-                refuse(name, "has the same path as the cluster's storage '" + other +
-                                 "'. Give it another");
-            } else if (likeness == Likeness::kOtherServer) {
-                doubt_second_name(name, other, has_both || theirs_.contains(name));
+            if (other != name) {
+                check_pair(name, storage, other);
             }
         }
         return plan_.problems.size() == before;
+    }
+
+    void check_pair(const std::string& name, const Section& storage, const std::string& other) {
+        const Section& theirs = theirs_.at(other);
+        const auto own = own_.find(other);
+        const bool has_both = own != own_.end() && own->second.applies_to(sides_.node);
+        const bool nothing_new = has_both && theirs_.contains(name) && holds_disks(own->second) &&
+                                 holds_disks(own_.at(name));
+        const bool disks = holds_disks(storage) && holds_disks(theirs) && !nothing_new;
+        const Likeness likeness =
+            disks ? compare_places(own_.at(name), theirs, sides_) : Likeness::kDifferent;
+        const bool both_here = has_both || theirs.applies_to(sides_.node);
+        if (likeness == Likeness::kPossible || (likeness == Likeness::kExported && !both_here)) {
+            warn_of_second_name(name, other);
+        }
+        if (!both_here) {
+            return;
+        }
+        // Two storages that are mounted in one place would hide each other.
+        const bool hides =
+            !has_both && !theirs_.contains(name) && !(is_local(storage) && is_local(theirs)) &&
+            !storage.value("path").empty() && storage.value("path") == theirs.value("path");
+        if (likeness == Likeness::kSame || likeness == Likeness::kExported) {
+            refuse_second_name(name, other);
+        } else if (hides) {
+            refuse(name,
+                   "has the same path as the cluster's storage '" + other + "'. Give it another");
+        } else if (likeness == Likeness::kOtherServer) {
+            doubt_second_name(name, other, has_both || theirs_.contains(name));
+        }
     }
 
     void refuse_second_name(const std::string& name, const std::string& other) {
@@ -144,11 +160,20 @@ class StorageMerge {
                    settings_text(own_.at(other)) == settings_text(theirs_.at(other))) {
             remedy = "Shut its guests down, write '" + other +
                      "' in their configuration instead, and remove it from this node";
+        } else if (own_.at(name).type != theirs_.at(other).type) {
+            remedy += ". Then replace its entry in storage.cfg with the cluster's";
         }
         refuse(name, "is the cluster's storage '" + other +
                          "' under another name, so Proxmox VE would offer to delete disks that are "
                          "in use. " +
                          remedy);
+    }
+
+    void warn_of_second_name(const std::string& name, const std::string& other) {
+        plan_.notes.push_back(
+            "storage '" + name + "' and the cluster's '" + other +
+            "' may be one place. If pvesm list shows the same disks in both, let only one hold "
+            "disks, or Proxmox VE may delete a disk that is in use");
     }
 
     void warn_of_local_storage(const std::string& name, const Section& theirs) {

@@ -25,6 +25,9 @@ guests::Plan plan_on_host(Context& context, guests::Sides sides, const guests::A
         }
         return addresses;
     };
+    for (const auto& interface : context.host.facts_for({}).interfaces) {
+        sides.addresses.push_back(interface.address.to_string());
+    }
     return guests::plan_join(sides, arrived);
 }
 

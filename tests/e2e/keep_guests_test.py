@@ -141,6 +141,12 @@ class KeepGuests(machines.MachinesTest):
 
 
 class Joins(KeepGuests):
+    def test_the_node_is_the_clusters_nfs_server(self):
+        self.prepare()
+        self.put(1, {"storage.cfg": "nfs: shared\n\tserver 10.99.0.2\n\texport /tank\n"})
+        self.put(2, {"storage.cfg": OWN["storage.cfg"] + "\ndir: tank\n\tpath /tank\n"})
+        self.assertIn("storage 'tank' is the cluster's storage 'shared' under another name", self.refused(*ADD))
+
     def test_refusals_and_then_the_join_of_the_guide(self):
         lab = self.prepare()
         self.assertIn("To take them along, add -keep-guests", self.refused("add", "node1"))
