@@ -13,6 +13,8 @@ constexpr std::string_view kStartRing =
 constexpr std::string_view kRestartRing = "systemctl restart [totemd|corosync]";
 constexpr std::string_view kStartCfsd = "systemctl reset-failed cfsd; systemctl start cfsd";
 constexpr std::string_view kRestartCfsd = "systemctl restart cfsd";
+constexpr std::string_view kEndLocalMode =
+    "p=$(cat /run/cfsd.pid) && kill $p && tail --pid=$p -f /dev/null && systemctl start cfsd";
 constexpr std::string_view kLeave = "[pvecm leave|systemctl disable --now corosync]";
 constexpr std::string_view kIfOff = "Only if you are sure that each missing node is off";
 constexpr std::string_view kMoveNode =

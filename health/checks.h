@@ -70,4 +70,9 @@ void list_reports(const Facts& facts, Findings& found);
 // own, an override would split the cluster.
 [[nodiscard]] bool missing_may_be_off(const Facts& facts, const Findings& found);
 
+// Whether this node's ring daemon runs the version that is in /etc/pve.
+[[nodiscard]] bool runs_shared_version(const Facts& facts);
+// Replaces this host's corosync.conf with that file. It needs no quorum, and changes no other node.
+[[nodiscard]] Step copy_shared_file(const Facts& facts);
+
 }  // namespace health

@@ -21,9 +21,26 @@ void check_provider(const Facts& facts, Findings& found) {
     found.push_back(finding);
 }
 
-bool is_edited_here(const ConfigFacts& config) {
-    return config.differs && config.installed >= config.shared &&
-           (config.edited_here || config.installed > config.shared);
+std::ptrdiff_t members_running(const Facts& facts, std::int64_t version) {
+    return std::ranges::count_if(facts.nodes, [version](const NodeFacts& node) {
+        return node.member && node.version == version;
+    });
+}
+
+// Whether the host's file is the edit, and the one in /etc/pve is in use. An edit may raise the
+// version or lower it, so what the members run counts first.
+bool is_edited_here(const Facts& facts) {
+    const ConfigFacts& config = facts.config;
+    const std::ptrdiff_t with_shared = members_running(facts, config.shared);
+    if (!config.differs || with_shared == 0) {
+        return false;
+    }
+    // A node that is unable to install a newer file has the lower version too.
+    if (config.installed < config.shared) {
+        return config.edited_here && runs_shared_version(facts);
+    }
+    const std::ptrdiff_t with_installed = members_running(facts, config.installed);
+    return with_shared == with_installed ? config.edited_here : with_shared > with_installed;
 }
 
 bool is_rival_among_members(const Finding& finding) {
@@ -33,13 +50,12 @@ bool is_rival_among_members(const Finding& finding) {
 // A node that runs an edit may be unable to leave it by a reload, as when it has a wrong address
 // for another node.
 Step restart_with_shared_file(const Facts& facts, NodeId node) {
-    return {node,
-            "cp /etc/pve/corosync.conf " + facts.config.path + " && systemctl restart totemd"};
+    return {node, copy_shared_file(facts).command + " && systemctl restart totemd"};
 }
 
 bool runs_own_edit(const Facts& facts, NodeId node) {
     if (node == facts.self) {
-        return is_edited_here(facts.config);
+        return is_edited_here(facts);
     }
     const NodeFacts* other = facts.find(node);
     return !facts.config.differs && facts.config.installed != 0 && other != nullptr &&
@@ -57,14 +73,14 @@ void prefer_shared_file(const Facts& facts, Findings& found) {
     }
 }
 
-// Nothing has checked the edit, so the remedy is the other file.
-Step undo_edit(const Facts& facts, const Findings& found) {
-    const bool here = is_edited_here(facts.config);
-    if (here && std::ranges::any_of(found, is_rival_among_members)) {
+Step undo_own_edit(const Facts& facts, const Findings& found) {
+    if (!runs_shared_version(facts) || std::ranges::any_of(found, is_rival_among_members)) {
         return restart_with_shared_file(facts, facts.self);
     }
-    return {facts.self,
-            "pvecm config apply " + (here ? "/etc/pve/corosync.conf" : facts.config.path)};
+    // `config apply` would raise the same objection, such as to another cluster_name.
+    return facts.config.objection.empty()
+               ? Step{facts.self, "pvecm config apply /etc/pve/corosync.conf"}
+               : copy_shared_file(facts);
 }
 
 // While cfsd is read-only, its file may be out of date.
@@ -75,6 +91,9 @@ bool check_installed(const Facts& facts, Findings& found) {
                          .nodes = {facts.self},
                          .variant = "damaged",
                          .readings = {{.text = config.objection}}});
+        if (runs_shared_version(facts)) {
+            found.back().remedy = {copy_shared_file(facts)};
+        }
         return true;
     }
     const bool settled = config.unchanged_for >= kUptake && !facts.replicas.empty() &&
@@ -84,12 +103,17 @@ bool check_installed(const Facts& facts, Findings& found) {
     }
     Finding finding{.cause = Cause::kConfigUnused,
                     .nodes = {facts.self},
-                    .variant = config.shared > config.installed ? "not-installed" : "edited",
+                    .variant = "edited",
                     .readings = {{facts.self, config.installed, config.shared, config.objection}}};
-    if (!config.objection.empty()) {
+    if (is_edited_here(facts)) {
+        finding.remedy = {undo_own_edit(facts, found)};
+    } else if (!config.objection.empty()) {
         finding.variant = "rejected";
-    } else if (finding.variant == "edited") {
-        finding.remedy = {undo_edit(facts, found)};
+    } else if (config.shared > config.installed) {
+        finding.variant = "not-installed";
+    } else if (members_running(facts, config.installed) != 0) {
+        finding.variant = config.shared < config.installed ? "older" : "edited";
+        finding.remedy = {{facts.self, "pvecm config apply " + config.path}};
     }
     found.push_back(finding);
     return true;
@@ -102,14 +126,19 @@ void check_loaded(const Facts& facts, Findings& found) {
         return;
     }
     if (self->version < config.installed) {
-        const bool managed = !facts.replicas.empty();
-        found.push_back(
-            {.cause = Cause::kConfigUnused,
-             .nodes = {facts.self},
-             .variant = managed ? "refused" : "not-reloaded",
-             .readings = {{facts.self, self->version, config.installed}},
-             .remedy = {{facts.self, managed ? "pvecm config apply " + config.backup_path
-                                             : "corosync-cfgtool -R"}}});
+        Finding finding{.cause = Cause::kConfigUnused,
+                        .nodes = {facts.self},
+                        .variant = "refused",
+                        .readings = {{facts.self, self->version, config.installed}}};
+        if (facts.replicas.empty()) {
+            finding.variant = "not-reloaded";
+            finding.remedy = {{facts.self, "corosync-cfgtool -R"}};
+        } else if (config.backup == self->version) {
+            finding.remedy = {{facts.self, "pvecm config apply " + config.backup_path}};
+        } else if (!config.differs) {
+            finding.variant = "refused-again";
+        }
+        found.push_back(finding);
         return;
     }
     for (const NodeFacts& node : facts.nodes) {
@@ -123,6 +152,15 @@ void check_loaded(const Facts& facts, Findings& found) {
 }
 
 }  // namespace
+
+bool runs_shared_version(const Facts& facts) {
+    const NodeFacts* self = facts.find(facts.self);
+    return self != nullptr && self->version == facts.config.shared;
+}
+
+Step copy_shared_file(const Facts& facts) {
+    return {facts.self, "cp /etc/pve/corosync.conf " + facts.config.path};
+}
 
 void check_config(const Facts& facts, Findings& found) {
     check_provider(facts, found);

@@ -97,6 +97,7 @@ struct ConfigFacts {
     std::string backup_path{};
     std::int64_t installed = 0;  // the version of the host's file
     std::int64_t shared = 0;     // that of cfsd's file
+    std::int64_t backup = 0;     // that of the file at `backup_path`
     bool differs = false;        // cfsd's file was read, and is not the host's
     bool edited_here = false;    // then: the host's file was written later
     // Why this host cannot use cfsd's file, or its own if the ring daemon is down.

@@ -27,7 +27,7 @@ class FileCheck {
         }
         check_release(replica);
         if (replica.local && facts_->config.exists) {
-            merge(*found_, {Cause::kLocalMode, {replica.node}});
+            add_local_mode(replica.node);
         }
         if (replica.storing >= kSlowMillis) {
             merge(*found_, {.cause = Cause::kSlowDisk,
@@ -130,6 +130,16 @@ class FileCheck {
         const auto known =
             node == facts_->self ? why_not_started(*facts_, Cause::kFilesDown) : std::nullopt;
         merge(*found_, known.value_or(Finding{Cause::kFilesDown, {node}}));
+    }
+
+    // After its corosync.conf was removed in local mode, cfsd starts in that mode again.
+    void add_local_mode(NodeId node) {
+        Finding finding{Cause::kLocalMode, {node}};
+        if (node == facts_->self && facts_->host.mount.lacks_config) {
+            finding.variant = "separated";
+            finding.remedy = {{node, "cp " + facts_->config.path + " /etc/pve/corosync.conf"}};
+        }
+        merge(*found_, finding);
     }
 
     void add_other_release(NodeId node) {

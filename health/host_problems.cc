@@ -60,6 +60,14 @@ void check_content(const Facts& facts, Findings& found) {
     if (mount.lacks_config && !facts.replicas.front().local && facts.config.exists) {
         found.push_back(
             {.cause = Cause::kFileMissing, .nodes = {facts.self}, .variant = "shared-config"});
+        // All nodes would install the copy, so it must not be an edit that only this host has.
+        const bool in_use = std::ranges::all_of(facts.nodes, [&facts](const NodeFacts& node) {
+            return node.version == 0 || node.version == facts.config.installed;
+        });
+        if (in_use && !facts.config.lost) {
+            found.back().remedy = {
+                {facts.self, "cp " + facts.config.path + " /etc/pve/corosync.conf"}};
+        }
     }
 }
 
@@ -161,8 +169,9 @@ void check_host(const Facts& facts, Findings& found) {
     if (facts.config.lost) {
         Finding finding{
             .cause = Cause::kFileMissing, .nodes = {facts.self}, .detail = facts.config.path};
-        if (mount.bytes_max != 0 && !mount.lacks_config) {
-            finding.remedy = {{facts.self, "cp /etc/pve/corosync.conf " + facts.config.path}};
+        if (mount.bytes_max != 0 && !mount.lacks_config &&
+            (facts.ring != Presence::kRunning || runs_shared_version(facts))) {
+            finding.remedy = {copy_shared_file(facts)};
         }
         found.push_back(finding);
     }

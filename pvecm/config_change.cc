@@ -182,7 +182,8 @@ Result<ConfigChange, std::string> ConfigChange::begin(Context& context) {
     }
     if (!wrong.empty()) {
         return Unexpected{context.shared_config_path + " is not in use: " + wrong +
-                          "\nCorrect it, or go back to this node's file: pvecm config apply " +
+                          "\npvecm explain says which file the nodes run. To install this node's "
+                          "file on all of them: pvecm config apply " +
                           context.config.path()};
     }
     return change;

@@ -38,6 +38,8 @@ class Row:
 
 
 ROWS = []
+# An edit of corosync.conf that no node may have after the remedy.
+MISTAKE = "token: 1234"
 # A TCP stream to node3, with a congestion control that fills the queue of the switch.
 SINK = """
 import socket
@@ -643,6 +645,31 @@ def an_edit_that_cannot_be_loaded(t):
     edit(t, 1, "s/10.99.0./10.99.1./")
 
 
+@row({1: "config_not_in_use/refused-again"}, remedy=False, networks=2, edit="/ring1_addr/d")
+def two_edits_that_cannot_be_loaded(t):
+    t.lab.run(1, "cp", CONF, "/run/old")  # these disks are too small for a history
+    for version in 2, 3:
+        edit(t, 1, "s/10.99.0./10.99.1./; s/token: 1000/%s/" % MISTAKE, version)
+        t.until("the file", 1, lambda: "config_version: %d" % version in t.lab.run(1, "cat", CONF))
+    return lambda: t.lab.pvecm(1, "config", "apply", "/run/old", "-force")
+
+
+@row({3: "config_not_in_use/older", 1: "config_not_in_use/older"}, edit="s/config_version: 1/config_version: 5/")
+def a_template_replaces_the_clusters_file(t):
+    edit(t, 1, "s/token: 1000/%s/" % MISTAKE, 1)
+
+
+@row({3: "config_not_in_use/edited"}, edit="s/config_version: 1/config_version: 5/")
+def an_old_file_is_put_back_on_the_host(t):
+    t.lab.shell(3, "sed 's/token: 1000/%s/; s/config_version: 5/config_version: 1/' %s >/run/old;"
+                "touch -d yesterday /run/old; cp -p /run/old %s" % (MISTAKE, CONF, CONF))
+
+
+@row({3: "config_not_in_use/edited"})
+def the_cluster_is_renamed_on_one_host(t):
+    t.lab.run(3, "sed", "-i", "s/token: 1000/%s/; s/cluster_name: .*/cluster_name: typo/" % MISTAKE, CONF)
+
+
 @row({3: "config_not_in_use/edited"})
 def the_hosts_file_edited_by_hand(t):
     t.lab.run(3, "sed", "-i", "s/token: 1000/token: 1100/", CONF)
@@ -814,6 +841,14 @@ def left_in_local_mode(t):
     t.lab.succeed(3, "pmxcfs", "-l")
 
 
+@row({3: "local_mode/separated!", 1: "cfsd_down"}, healthy=[])
+def half_separated_in_local_mode(t):
+    left_in_local_mode(t)
+    t.lab.wait_writable([3])
+    t.lab.run(3, "rm", SHARED_CONF)
+    t.systemctl(3, "restart", "cfsd")
+
+
 @row({3: "saved_changes", 1: "saved_changes"})
 def the_minority_wrote(t):
     isolate(t, 3)
@@ -948,6 +983,8 @@ class Table(health_lab.HealthTest):
             if self.lab.attempt(node, "test", "-e", CONF)[0] == 0:
                 self.until("the end of " + kind, node, lambda: not any(
                     is_kind(finding, kind.rstrip("!")) for finding in ongoing(self.explain(node))), 90)
+        for node in self.nodes:
+            self.assertNotIn(MISTAKE, self.lab.attempt(node, "cat", CONF)[1], "the remedy has kept or spread it")
         if row.healthy == []:
             self.lab.wait_writable([next(iter(row.seen))])
         else:

@@ -61,6 +61,11 @@ std::int64_t key_number(const Keys& keys, const std::string& key) {
                                                   : ::health::Device::kNoVote;
 }
 
+std::int64_t version_in(const std::string& text) {
+    const auto draft = totem::config::parse(text, "corosync.conf").draft;
+    return draft ? bounded(draft->totem.config_version) : 0;
+}
+
 class FactsReader {
   public:
     FactsReader(const Sources& sources, Snapshot& snapshot)
@@ -269,6 +274,7 @@ class FactsReader {
         ::health::ConfigFacts& config = facts_->config;
         config.path = sources_->config_path;
         config.backup_path = totem::host::backup_path(config.path, "cfsd");
+        config.backup = version_in(text_or_empty(config.backup_path));
         std::error_code error;
         const bool has_file = fs::exists(config.path, error);
         config.lost = !has_file && belongs_to_cluster();
@@ -365,6 +371,7 @@ class FactsReader {
             return;
         }
         facts_->host.mount = content.facts;
+        facts_->config.shared = version_in(content.config);
         if (snapshot_->files.local || facts_->config.lost || config_path_.hung) {
             return;
         }
@@ -380,9 +387,7 @@ class FactsReader {
             config.objection = to_string(loaded_.problems.front());
             return;
         }
-        const auto draft = totem::config::parse(shared, sources_->shared_config_path).draft;
-        config.shared = draft ? bounded(draft->totem.config_version) : 0;
-        config.edited_here = config.unchanged_for < content.config_age;
+        config.edited_here = time_since_change(config.path) < content.config_age;
         config.unchanged_for = std::min(config.unchanged_for, content.config_age);
         config.objection =
             sources_->objections && !state_path_.hung ? sources_->objections(text_, shared) : "";

@@ -3,6 +3,7 @@
 #include <array>
 #include <cerrno>
 #include <nlohmann/json.hpp>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -122,6 +123,16 @@ PathState probe_path(const std::string& path) {
     return error ? -1
                  : (std::filesystem::file_time_type::clock::now() - written) /
                        std::chrono::milliseconds(1);
+}
+
+::health::Millis time_since_change(const std::string& path) {
+    struct stat status {};
+    if (::stat(path.c_str(), &status) != 0) {
+        return -1;
+    }
+    const auto changed = std::chrono::system_clock::from_time_t(status.st_ctim.tv_sec) +
+                         std::chrono::nanoseconds(status.st_ctim.tv_nsec);
+    return (std::chrono::system_clock::now() - changed) / std::chrono::milliseconds(1);
 }
 
 std::string text_or_empty(const std::string& path) {

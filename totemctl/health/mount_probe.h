@@ -40,6 +40,8 @@ struct PathState {
 
 // Negative if there is no such file.
 [[nodiscard]] ::health::Millis age_of(const std::string& path);
+// The same by its ctime, which `mv` and `cp -p` do not carry over from an older file.
+[[nodiscard]] ::health::Millis time_since_change(const std::string& path);
 [[nodiscard]] std::string text_or_empty(const std::string& path);
 
 }  // namespace totemctl::health

@@ -1,0 +1,105 @@
+// Problems that have several causes, each of which needs another command.
+#include <gtest/gtest.h>
+
+#include "tests/health/clusters.h"
+
+namespace health::health_test {
+namespace {
+
+// The nodes run these versions, and node 1 has two different files.
+Facts with_files(const std::vector<std::int64_t>& running, std::int64_t installed,
+                 std::int64_t shared, bool edited_here) {
+    Facts facts = cluster_of(static_cast<std::uint32_t>(running.size()));
+    for (std::size_t index = 0; index < running.size(); ++index) {
+        facts.nodes[index].version = running[index];
+    }
+    facts.config = {.path = "HOST",
+                    .backup_path = "OLD",
+                    .installed = installed,
+                    .shared = shared,
+                    .differs = true,
+                    .edited_here = edited_here,
+                    .unchanged_for = 60'000};
+    return facts;
+}
+
+TEST(Remedies, AnOlderFileInTheClusterIsNeverInstalled) {
+    for (const bool edited_here : {false, true}) {
+        for (const Facts& facts :
+             {with_files({5, 5, 5}, 5, 1, edited_here), with_files({5, 5, 5}, 5, 0, edited_here),
+              with_files({5, 5, 4}, 5, 4, edited_here), with_files({5}, 5, 1, edited_here)}) {
+            EXPECT_EQ(problems_of(facts), "config_not_in_use/older 1: 1 pvecm config apply HOST");
+        }
+    }
+}
+
+TEST(Remedies, AnEditOnTheHostIsUndoneWhateverItsVersion) {
+    for (Facts facts : {with_files({5, 5, 5}, 1, 5, true), with_files({5, 5, 5}, 5, 5, true),
+                        with_files({5, 5, 5}, 6, 5, false)}) {
+        EXPECT_EQ(problems_of(facts),
+                  "config_not_in_use/edited 1: 1 pvecm config apply /etc/pve/corosync.conf");
+        facts.config.objection = "totem.cluster_name must stay 'typo'";
+        EXPECT_EQ(problems_of(facts),
+                  "config_not_in_use/edited 1: 1 cp /etc/pve/corosync.conf HOST");
+    }
+}
+
+TEST(Remedies, AnEditThatRunsNeedsARestart) {
+    for (const Facts& facts :
+         {with_files({6, 5, 5}, 6, 5, false), with_files({6, 5}, 6, 5, true)}) {
+        EXPECT_EQ(problems_of(facts),
+                  "config_not_in_use/edited 1: 1 cp /etc/pve/corosync.conf HOST && systemctl "
+                  "restart totemd");
+    }
+}
+
+TEST(Remedies, AnEditInTheClusterIsUndoneWithTheHostsFile) {
+    EXPECT_EQ(problems_of(with_files({5, 5, 5}, 5, 5, false)),
+              "config_not_in_use/edited 1: 1 pvecm config apply HOST");
+    EXPECT_EQ(problems_of(with_files({5, 6, 6}, 5, 6, true)),
+              "config_not_in_use/not-installed 1: 1 pvecm config apply HOST");
+}
+
+TEST(Remedies, NeitherOfTwoEditsUndoesTheOther) {
+    EXPECT_EQ(problems_of(with_files({5, 5, 5}, 6, 1, true)), "config_not_in_use/edited 1");
+}
+
+TEST(Remedies, OnlyTheFileThatRunsIsAWayBack) {
+    Facts facts = with_files({5, 5, 5}, 7, 7, false);
+    facts.config.differs = false;
+    facts.config.backup = 5;
+    EXPECT_EQ(problems_of(facts), "config_not_in_use/refused 1: 1 pvecm config apply OLD");
+    facts.config.backup = 6;
+    EXPECT_EQ(problems_of(facts), "config_not_in_use/refused-again 1");
+}
+
+TEST(Remedies, OnlyTheFileThatRunsReplacesADamagedOrLostOne) {
+    for (const std::int64_t shared : {1, 5}) {
+        const std::string copy = shared == 5 ? ": 1 cp /etc/pve/corosync.conf HOST" : "";
+        Facts facts = with_files({5, 5, 5}, 0, shared, true);
+        facts.config.differs = false;
+        facts.config.objection = "parser error";
+        EXPECT_EQ(problems_of(facts), "config_not_in_use/damaged 1" + copy);
+        facts.config.objection.clear();
+        facts.config.lost = true;
+        facts.host.mount = {.bytes_max = 100'000'000, .files_max = 100};
+        EXPECT_EQ(problems_of(facts), "file_missing 1" + copy);
+    }
+}
+
+TEST(Remedies, AnEditDoesNotReplaceTheClustersDeletedFile) {
+    Facts facts = with_files({5, 5, 5}, 5, 0, false);
+    facts.config.differs = false;
+    facts.host.mount.lacks_config = true;
+    EXPECT_EQ(problems_of(facts), "file_missing/shared-config 1: 1 cp HOST /etc/pve/corosync.conf");
+    facts.config.installed = 6;
+    EXPECT_TRUE(problems_of(facts).ends_with("file_missing/shared-config 1"));
+}
+
+TEST(Remedies, LeavingIsNeverUnconditionalWhenAWrongFileCanBeTheCause) {
+    EXPECT_TRUE(problem_of(Cause::kRemoved, "stopped").condition.starts_with("Only if"));
+    EXPECT_TRUE(problem_of(Cause::kReadOnly, "unlisted").condition.starts_with("Only if"));
+}
+
+}  // namespace
+}  // namespace health::health_test
