@@ -20,6 +20,15 @@ else()
         CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${QUORATE_CCACHE})
 endif()
 
+# No more compilers than the machine has memory for. Our scripts also consider how much of it is free.
+cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR compilers "${memory_mb} / 1600")
+if(compilers LESS 1)
+    set(compilers 1)
+endif()
+set_property(GLOBAL PROPERTY JOB_POOLS compilers=${compilers})
+set(CMAKE_JOB_POOL_COMPILE compilers)
+
 # The files of a target are compiled as one. Each further unit would spend about five seconds on the same headers.
 # Off where every file must be compiled by itself, as for clang-tidy and the preset edit.
 option(CMAKE_UNITY_BUILD "Compile files of a room together" ON)

@@ -63,6 +63,10 @@ class FirstSteps(unittest.TestCase):
     def test_the_kind_test_installs_all_that_tests_need(self):
         self.assertRegex(self.output("packaging/need", "test"), "install .*ccache .*clang-tidy .*gtest-dev .*systemd")
 
+    def test_a_mistyped_kind_or_option_installs_nothing(self):
+        for words in ["biuld"], ["--help", "unit"]:
+            self.assertIn("'%s' is unknown" % words[0], self.output("packaging/need", *words, status=2))
+
     def test_a_distribution_without_dpkg_builds(self):
         self.script("tools/dpkg-query", "exit 127")
         said = self.output("./check", "--fast")

@@ -115,6 +115,17 @@ class AsCaller(unittest.TestCase):
         self.quickstart("down")
         self.assertTrue(self.state.exists())
 
+    def test_it_starts_again_after_a_reboot_and_ends_without_its_folder(self):
+        self.quickstart()
+        for file in self.state.glob("node?/*.pid"):
+            os.kill(int(file.read_text()), signal.SIGKILL)
+        harness.wait_for("the end of the nodes", lambda: "cmdline" not in str(left_behind(self.state)), 10)
+        harness.wait_for("a free port", lambda: ":%04X " % self.port not in Path("/proc/net/udp").read_text(), 10)
+        self.assertEqual(self.quickstart().count("has quorum, members 1 2 3,"), 3)
+        shutil.rmtree(self.state, ignore_errors=True)
+        self.quickstart("down")
+        self.assertEqual(left_behind(self.state), [])
+
     def test_an_interrupted_start_leaves_nothing(self):
         with subprocess.Popen(["env", "--default-signal", *self.command()], env=self.env, stdout=subprocess.DEVNULL,
                               start_new_session=True) as child:
