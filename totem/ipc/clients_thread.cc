@@ -291,7 +291,7 @@ ClientsThread::Refusal ClientsThread::refusal(qb_ipcs_connection_t* handle, std:
         if (!door->admits(uid, gid)) {
             return {-EACCES, ""};
         }
-    } else {
+    } else if (uid != ::geteuid()) {  // a daemon without privileges serves its own user
         const std::lock_guard lock(channel_.access_mutex);
         if (!channel_.access[service_of(handle)].allows(uid, gid)) {
             return {-EACCES, ""};

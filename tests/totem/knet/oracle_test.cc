@@ -43,7 +43,9 @@ std::shared_ptr<net::KnetCipher> cipher_of(const net::KnetCrypto& crypto) {
 class Libknet : public testing::Test, public net::LinkListener {
   protected:
     void SetUp() override {
-        ASSERT_TRUE(net::test::Cable::instance().ready()) << "no network namespace could be made";
+        if (!net::test::Cable::instance().ready()) {
+            GTEST_SKIP() << "network namespaces cannot be made here";
+        }
         ASSERT_TRUE(net::test::run("ip link set lo mtu 1500"));
         ours.use_keys(cipher_of({}), nullptr);
         configure(0, 0);
@@ -65,6 +67,9 @@ class Libknet : public testing::Test, public net::LinkListener {
         ASSERT_TRUE(wait([this] { return their_link().connected != 0 && our_link().mtu != 0; }));
     }
     void TearDown() override {
+        if (theirs == nullptr) {
+            return;
+        }
         ::knet_link_set_enable(theirs, 1, 0, 0);
         ::knet_link_clear_config(theirs, 1, 0);
         ::knet_host_remove(theirs, 1);

@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 #include <fcntl.h>
+#include <fstream>
 #include <sched.h>
 #include <string>
 #include <unistd.h>
@@ -49,7 +50,7 @@ class Cable {
 
   private:
     Cable() {
-        if (unshare(CLONE_NEWNET) != 0 && unshare(CLONE_NEWUSER | CLONE_NEWNET) != 0) {
+        if (unshare(CLONE_NEWNET) != 0 && !become_root_of_new_namespaces()) {
             return;
         }
         one_ = FileDescriptor(open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC));
@@ -63,6 +64,12 @@ class Cable {
                  run("ip link add cable2 type veth peer name cable1 netns " + other) &&
                  configure("2") && setns(one_.get(), CLONE_NEWNET) == 0 &&
                  run("ip link set lo up") && configure("1");
+    }
+    // `ip` keeps the capabilities of a user namespace only if it runs as that namespace's root.
+    static bool become_root_of_new_namespaces() {
+        const uid_t user = geteuid();
+        return unshare(CLONE_NEWUSER | CLONE_NEWNET) == 0 &&
+               (std::ofstream("/proc/self/uid_map") << "0 " << user << " 1").flush().good();
     }
     static bool configure(const std::string& n) {
         return run("ip addr add 10.80.0." + n + "/24 dev cable" + n) &&
