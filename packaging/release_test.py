@@ -1,0 +1,55 @@
+"""packaging/release in a small repository, with a stand-in for build-deb."""
+
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+BUILD_DEB = """#!/bin/sh -e
+cd "$(dirname "$0")/.."
+test ! -e .git
+test ! -e "fails-on-$2"
+mkdir -p "build/$2"
+for package in quorate quorate-totemd; do echo "$package" >"build/$2/${package}_$2.deb"; done
+"""
+
+
+@unittest.skipUnless(shutil.which("git"), "git is not installed")
+class Release(unittest.TestCase):
+    def setUp(self):
+        self.tree = Path(tempfile.mkdtemp(prefix="quorate release "))
+        self.addCleanup(shutil.rmtree, self.tree)
+        (self.tree / "packaging").mkdir()
+        shutil.copy(Path(__file__).with_name("release"), self.tree / "packaging")
+        (self.tree / "packaging/build-deb").write_text(BUILD_DEB)
+        self.commit("git init -q; chmod +x packaging/*; echo /build >.gitignore;"
+                    "echo 'project(quorate VERSION 1.2.3 LANGUAGES CXX)' >CMakeLists.txt")
+
+    def shell(self, script, status=0):
+        done = subprocess.run(["sh", "-ec", script], cwd=self.tree, text=True, capture_output=True,
+                              env={"PATH": "/usr/local/bin:/usr/bin:/bin"})
+        self.assertEqual(done.returncode, status, done.stderr)
+        return done.stdout + done.stderr
+
+    def commit(self, script):
+        self.shell(script + "; git add .; git -c user.name=test -c user.email=test commit -qm test")
+
+    def test_one_folder_has_all_files_and_is_never_overwritten(self):
+        self.shell("packaging/release")
+        self.assertEqual(self.shell("cd build/quorate-1.2.3; sha256sum -c SHA256SUMS").count(": OK"), 5)
+        self.assertIn("quorate-1.2.3/CMakeLists.txt", self.shell("tar -tf build/*/quorate-1.2.3.tar.gz"))
+        self.assertIn("exists", self.shell("packaging/release", 1))
+
+    def test_a_changed_tree_is_refused(self):
+        self.assertIn("?? new", self.shell("touch new; packaging/release", 1))
+        self.assertIn("M CMakeLists.txt", self.shell("rm new; echo >>CMakeLists.txt; packaging/release", 1))
+
+    def test_a_failed_build_leaves_nothing(self):
+        self.commit("touch fails-on-trixie")
+        self.shell("packaging/release", 1)
+        self.assertEqual(self.shell("ls -A build"), "")
+
+
+if __name__ == "__main__":
+    unittest.main()
