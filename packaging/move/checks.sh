@@ -70,12 +70,19 @@ ask_nodes() { # ask_nodes FUNCTION [ARGUMENT...]: each failure is a problem
     return 1
 }
 
-# The files that totemd -t looks at.
+configured_paths() { sed -nE "s/^\s*$1\s*:\s*(.*\S)\s*$/\1/p" "$conf"; }
+
+# The files that totemd -t looks at, and the directories of its logs without their contents.
 ring_files() {
-    local path
-    for path in /etc/corosync /var/lib/corosync "$(cmap totem.keyfile)"; do
-        [[ ! -e $path ]] || echo "${path#/}"
-    done | tar -C / -c -f - --dereference --exclude='fdata*' --exclude='core*' -T -
+    local path members=()
+    for path in /etc/corosync /var/lib/corosync "$(cmap totem.keyfile)" "$(configured_paths state_dir | tail -n 1)"; do
+        [[ ! -e $path ]] || members+=(--add-file="${path#/}")
+    done
+    while read -r path; do
+        path=${path%/*}
+        [[ ! -d $path ]] || members+=(--no-recursion --add-file="${path#/}")
+    done < <(configured_paths logfile)
+    tar -C / -c -f - --dereference --exclude='fdata*' --exclude='core*' "${members[@]}"
 }
 
 # A stock node lacks some of totemd's libraries. They are unpacked for the check, not installed.

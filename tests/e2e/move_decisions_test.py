@@ -120,6 +120,14 @@ class Decisions(unittest.TestCase):
         self.assertEqual(self.shell("list_dropped_files").splitlines()[1:-1],
                          ["  missing: nodes/n2/pveproxy-ssl.key", "  missing: storage.cfg"])
 
+    def test_the_check_gets_the_directories_that_the_file_names_but_no_logs(self):
+        for path in "log/ring.log", "my logs/old.log", "state/ringid_1":
+            self.write(path, "")
+        self.write("corosync.conf", "logfile: {0}/log/ring.log\n\tlogfile :{0}/my logs/new.log \r\n"
+                   "logfile: {0}/missing/a.log\nstate_dir: {0}/state\r\n".format(self.root))
+        listed = self.shell("cmap() { :; }; ring_files | tar -t | sed -n \"s|^${1#/}/||p\"")
+        self.assertCountEqual(listed.splitlines(), ["log/", "my logs/", "state/", "state/ringid_1"])
+
     def test_the_disk_wait_is_announced_to_those_who_get_it(self):
         table = subprocess.check_output([SOURCE / "packaging/list-differences"], text=True)
         self.write("share/quorate/differences", table)
