@@ -1,7 +1,7 @@
 # totemd: all rooms of totem and votequorum wired together. The library is for its tests.
 quorate_shell(totem_daemon_lib
     report/client_statistics.cc configuration.cc daemon.cc daemon_files.cc driver.cc duplicate_id_watch.cc
-    report/flight_recorder.cc report/forming_report.cc
+    report/failover_forecast.cc report/flight_recorder.cc report/forming_report.cc
     state/key_ring.cc link_config.cc report/link_watch.cc report/notice_text.cc state/number_store.cc options.cc report/pause_report.cc
     report/network_status.cc report/path_statistics.cc report/path_text.cc preflight.cc
     reloader.cc report/resource_monitor.cc state/ring_number_memo.cc report/ring_watch.cc services.cc slow_work.cc report/statistics.cc

@@ -93,7 +93,7 @@ knet::Config knet_config(const Configuration& configuration) {
 link::Config link_layer_config(const Configuration& configuration, const net::Networks& networks,
                                const knet::Protection& protection) {
     const config::ResolvedConfig& resolved = configuration.resolved;
-    link::Config layer;
+    link::Config layer = layer_timers(configuration);
     layer.self = resolved.self;
     layer.networks = udp_networks(resolved, networks);
     if (configuration.knet()) {
@@ -103,12 +103,17 @@ link::Config link_layer_config(const Configuration& configuration, const net::Ne
     }
     layer.nodes = node_ids(resolved);
     layer.multicast = resolved.transport == config::Transport::kUdp;
-    layer.token = resolved.ring.token;
-    layer.detection = std::chrono::milliseconds(resolved.timers.detection);
-    layer.detection_explicit = configuration.cluster.find("totem.fast_exclusion") != nullptr;
     layer.frame_max = resolved.ring.frame_data_max + 2 * kDataHeaderBytes;
     net::system_random().fill(std::as_writable_bytes(std::span(&layer.incarnation, 1)));
     layer.incarnation |= 1U;
+    return layer;
+}
+
+link::Config layer_timers(const Configuration& configuration) {
+    link::Config layer;
+    layer.token = configuration.resolved.ring.token;
+    layer.detection = std::chrono::milliseconds(configuration.resolved.timers.detection);
+    layer.detection_explicit = configuration.cluster.find("totem.fast_exclusion") != nullptr;
     return layer;
 }
 

@@ -26,4 +26,7 @@ namespace totem::daemon {
 [[nodiscard]] std::vector<NodeId> node_ids(const config::ResolvedConfig& resolved);
 [[nodiscard]] process::Scheduling scheduling_of(const config::ClusterConfig& cluster);
 
+// A configuration of the link layer in which only the timers are set.
+[[nodiscard]] link::Config layer_timers(const Configuration& configuration);
+
 }  // namespace totem::daemon

@@ -28,6 +28,7 @@
 #include "totemd/link_config.h"
 #include "totemd/options.h"
 #include "totemd/preflight.h"
+#include "totemd/report/failover_forecast.h"
 #include "totemd/start_check.h"
 
 namespace totem::daemon {
@@ -208,6 +209,18 @@ int start(const CommandLine& line, Log& log) {
     return status;
 }
 
+int print_failover(const CommandLine& line) {
+    const auto configuration = load_configuration(source_of(line));
+    if (!configuration) {
+        for (const std::string& error : configuration.error().lines) {
+            std::fputs((error + '\n').c_str(), stderr);
+        }
+        return configuration.error().exit_code;
+    }
+    std::fputs(failover_forecast(*configuration, line.clients).c_str(), stdout);
+    return 0;
+}
+
 int run(int argc, char** argv) {
     process::open_closed_streams();
     const auto parsed = parse_command_line(argc, argv);
@@ -218,6 +231,9 @@ int run(int argc, char** argv) {
     if (line.version) {
         std::fputs(version_text().c_str(), stdout);
         return 0;
+    }
+    if (line.failover) {
+        return print_failover(line);
     }
     if (line.start_check) {
         return run_start_check(line);

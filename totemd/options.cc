@@ -21,7 +21,9 @@ constexpr const char* kUsage =
     "find\n"
     "                     such a daemon: its IPC socket names end in @DIR, with : for /.\n"
     "        --node ID  : This host is node ID of the node list, whatever its addresses.\n"
-    "        --start-check : Print the errors of a start, or else its settings, and exit.\n";
+    "        --start-check : Print the errors of a start, or else its settings, and exit.\n"
+    "        --failover [--with-pmxcfs] [--with-ha] [--with-fencing]\n"
+    "                   : Print the failover times on corosync and on totemd, and exit.\n";
 
 }  // namespace
 
@@ -35,6 +37,10 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     app.add_flag("-f", line.foreground);
     app.add_flag("-t", line.test);
     app.add_flag("--start-check", line.start_check);
+    CLI::Option* failover = app.add_flag("--failover", line.failover);
+    app.add_flag("--with-pmxcfs", line.clients.pmxcfs)->needs(failover);
+    app.add_flag("--with-ha", line.clients.ha)->needs(failover);
+    app.add_flag("--with-fencing", line.clients.fencing)->needs(failover);
     app.add_flag("-v,--version", line.version);
     app.add_flag("-h,--help", help);
     app.add_option("--root", line.root);

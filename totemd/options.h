@@ -13,6 +13,13 @@
 
 namespace totem::daemon {
 
+// What --failover takes to run on the cluster, since the file does not tell.
+struct AssumedClients {
+    bool pmxcfs = false;
+    bool ha = false;       // of Proxmox VE
+    bool fencing = false;  // Pacemaker, sbd or dlm
+};
+
 struct CommandLine {
     std::string config_file;  // empty: the default below `root`
     bool foreground = false;
@@ -23,6 +30,8 @@ struct CommandLine {
     std::uint32_t node = 0;  // this host is that node of the list; 0: found out
     std::string pid_file{};  // empty: the default below `root`
     std::string default_state_directory{};  // from $STATE_DIRECTORY; empty: below `root`
+    bool failover = false;
+    AssumedClients clients{};
 
     [[nodiscard]] std::string config_path() const {
         return config_file.empty() ? root + "/etc/corosync/corosync.conf" : config_file;

@@ -176,6 +176,19 @@ describe_differences() {
     done <"$payload/share/quorate/differences"
 }
 
+# From the files that check_configurations has fetched. A machine without a cluster has none.
+describe_failover() {
+    local node=${nodes[0]} clients=()
+    [[ ${fact[$node.id]-} ]] || return 0
+    ! any files pmxcfs || clients+=(--with-pmxcfs)
+    ! any proxmox yes || clients+=(--with-ha)
+    ! any fences yes || clients+=(--with-fencing)
+    echo
+    new_totemd --failover "${clients[@]}" --root "$work/root-$node" --node "${fact[$node.id]}" ||
+        die "the package's totemd could not work out the failover times"
+    echo
+}
+
 check() {
     check_cluster
     check_package
@@ -183,5 +196,6 @@ check() {
     describe_differences
     report
     show_plan
+    describe_failover
     echo "Passed: $package can be installed on ${nodes[*]}, one node at a time."
 }

@@ -6,6 +6,7 @@
 
 #include "sim/ask/picture.h"
 #include "sim/ask/setup.h"
+#include "totem/config/pauses.h"
 
 namespace sim::ask {
 
@@ -64,12 +65,6 @@ std::uint32_t rounded_up(double value, std::uint32_t step) {
     return static_cast<std::uint32_t>(std::ceil(std::min(value, 1e9) / step)) * step;
 }
 
-// The longest pause in which the token does not time out. If the host that pauses holds the idle
-// token, `hold` can pass both before and after the pause.
-Duration token_slack(const totem::config::EffectiveTimers& timers) {
-    return std::chrono::milliseconds{timers.token - 2 * std::int64_t{timers.hold}};
-}
-
 // Raises the token timeout until it outlasts the pause. The coefficient does that without delaying
 // fast exclusion, but has no effect on two nodes.
 void outlast_pause(Cluster& cluster, double pause_ms) {
@@ -112,12 +107,8 @@ Duration mean_rotation(const totem::config::EffectiveTimers& timers, const Rotat
 }
 
 Duration pause_survived(const totem::config::EffectiveTimers& timers, const Rotation& rotation) {
-    using std::chrono::milliseconds;
-    Duration spare = token_slack(timers);
-    if (timers.detection != 0) {
-        spare = std::min<Duration>(spare + milliseconds{timers.consensus},
-                                   milliseconds{timers.detection} * 4 / 5);
-    }
+    const Duration spare = timers.detection != 0 ? totem::config::tolerated_pause(timers)
+                                                 : totem::config::token_slack(timers);
     return std::max(spare - rotation.time, Duration{});
 }
 

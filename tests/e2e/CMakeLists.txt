@@ -105,6 +105,8 @@ add_test(NAME e2e_write_history COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/write_history_test.py -v)
 add_test(NAME move_decisions COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_decisions_test.py -v)
 add_test(NAME apt_hook COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/apt_hook_test.py -v)
+add_test(NAME failover_forecast COMMAND ${CMAKE_COMMAND} -E env QUORATE_BUILD=${CMAKE_BINARY_DIR}
+    ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/failover_forecast_test.py -v)
 add_test(NAME move_notes COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_notes_test.py -v)
 foreach(judge traces frames twin_judge)
     add_test(NAME interop_${judge}

@@ -128,6 +128,15 @@ class Decisions(unittest.TestCase):
         listed = self.shell("cmap() { :; }; ring_files | tar -t | sed -n \"s|^${1#/}/||p\"")
         self.assertCountEqual(listed.splitlines(), ["log/", "my logs/", "state/", "state/ringid_1"])
 
+    def test_the_forecast_is_told_what_runs_on_any_node(self):
+        script = 'nodes=(n1 n2) fact=(%s); new_totemd() { echo "$*"; }; describe_failover'
+        for facts, options in (("[n2.files]=pmxcfs [n2.proxmox]=yes", "--with-pmxcfs --with-ha "),
+                               ("[n2.files]=cfsd [n2.proxmox]=yes", "--with-ha "),
+                               ("[n2.fences]=yes", "--with-fencing "), ("", "")):
+            self.assertEqual(self.shell(script % ("[n1.id]=7 " + facts)),
+                             "--failover %s--root %s/root-n1 --node 7" % (options, self.root))
+        self.assertEqual(self.shell(script % ""), "")
+
     def test_the_disk_wait_is_announced_to_those_who_get_it(self):
         table = subprocess.check_output([SOURCE / "packaging/list-differences"], text=True)
         self.write("share/quorate/differences", table)

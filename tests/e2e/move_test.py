@@ -33,7 +33,8 @@ class Move(move_cluster.MoveTest):
         lab = self.cluster_of_corosync(3, proxmox=[1, 2, 3])
         lab.shell(2, "systemctl disable corosync")  # Proxmox's pve-cluster.service starts it all the same
         self.assertRegex(lab.shell(1, CHECK % "quorate"),
-                         r"(?s)\[write-quorum\].*\nPassed: quorate can be installed on node1 node2 node3")
+                         r"(?s)\[write-quorum\].*\nMargin to HA's watchdog .* sooner after a node has died"
+                         r".*\nPassed: quorate can be installed on node1 node2 node3")
         pmxcfs = lab.unit(1, "pve-cluster", "MainPID")
         for package, nodes in ("quorate-totemd", [1]), ("quorate", [1, 2]):
             lab.install(package, nodes)

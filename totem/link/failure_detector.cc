@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "totem/core/mutant.h"
+#include "totem/link/exclusion_time.h"
 
 namespace totem::link {
 
@@ -90,7 +91,8 @@ void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& f
         findings.overdue = reached(now, excused_until_) || findings.overdue;
     } else if (reached(now, std::max(lapse, grace))) {
         findings.silent.push_back(candidate.node);
-        const Duration wait = TOTEM_MUTANT(excluded_too_late) ? timing.contact : 2 * timing.unit;
+        const Duration wait =
+            TOTEM_MUTANT(excluded_too_late) ? timing.contact : exclusion_wait(timing);
         const Instant due = std::max({lapse + wait, grace, excused_until_});
         findings.overdue = (!contact->flaps() && reached(now, due)) || findings.overdue;
     } else if (contact->withdrawal != Withdrawal::kNone && contact->echoed_at >= candidate.since) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "totem/core/mutant.h"
+#include "totem/link/exclusion_time.h"
 
 namespace totem::link {
 
@@ -19,8 +20,6 @@ constexpr int kAnswersMax = 2;
 std::uint64_t stamp_of(Instant instant) {
     return static_cast<std::uint64_t>(instant.time_since_epoch().count());
 }
-
-Duration with_margin(Duration duration) { return duration + duration / 10; }
 
 }  // namespace
 
