@@ -154,6 +154,7 @@ applies() { # applies CONDITIONS: the column "with" of "What differs" in docs/ad
         *,*) applies "${1%%, *}" && applies "${1#*, }" ;;
         totemd) ;;
         cfsd) [[ $package == quorate ]] ;;
+        Pacemaker) any pacemaker yes ;;
         Proxmox) any proxmox yes ;;
         'default disk wait') waits_briefly_for_disks ;;
         'fast exclusion') excludes_fast ;;

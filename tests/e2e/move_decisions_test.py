@@ -128,6 +128,13 @@ class Decisions(unittest.TestCase):
         listed = self.shell("cmap() { :; }; ring_files | tar -t | sed -n \"s|^${1#/}/||p\"")
         self.assertCountEqual(listed.splitlines(), ["log/", "my logs/", "state/", "state/ringid_1"])
 
+    def test_the_drop_in_is_named_only_under_pacemaker(self):
+        table = subprocess.check_output([SOURCE / "packaging/list-differences"], text=True)
+        self.write("share/quorate/differences", table)
+        for pacemaker in "yes", "":
+            said = self.shell("fact[n1.pacemaker]=%s; describe_differences; report" % pacemaker)
+            self.assertEqual("/usr/share/quorate/process-name.conf" in said, bool(pacemaker))
+
     def test_the_forecast_is_told_what_runs_on_any_node(self):
         script = 'nodes=(n1 n2) fact=(%s); new_totemd() { echo "$*"; }; describe_failover'
         for facts, options in (("[n2.files]=pmxcfs [n2.proxmox]=yes", "--with-pmxcfs --with-ha "),
