@@ -39,7 +39,7 @@ done >Packages
 echo 'deb [trusted=yes] copy:/srv/mirror ./' >/etc/apt/sources.list
 apt-get update
 rm /usr/sbin/policy-rc.d /etc/ssh/ssh_host_* /etc/systemd/system/timers.target.wants/*
-""".format(offline=OFFLINE)
+"""
 SETUP = """
 echo 'APT::Install-Recommends "false"; APT::Sandbox::User "root";' >/etc/apt/apt.conf.d/offline
 mkdir -p -m 700 /root/.ssh
@@ -140,18 +140,19 @@ def suite() -> str:
 
 
 @functools.cache
-def image() -> str:
+def image(offline: str) -> str:
     depends = subprocess.check_output(["dpkg-deb", "--field", packages()["quorate"], "Depends"], text=True).strip()
+    script = IMAGE.format(offline=offline) % depends
     return subprocess.check_output(
-        [os.path.join(PACKAGING, "debian-root"), suite(), "--then", IMAGE % depends, "machine"], text=True).strip()
+        [os.path.join(PACKAGING, "debian-root"), suite(), "--then", script, "machine"], text=True).strip()
 
 
 class BootedMachines(machines.Machines):
     """As Machines, but nothing of Quorate is installed yet. Each has /root/PACKAGE.deb for each of our packages."""
 
-    def __init__(self, count: int, networks: int = 1) -> None:
+    def __init__(self, count: int, networks: int = 1, offline: str = OFFLINE) -> None:
         self.booted: dict[int, Machine] = {}
-        root = image()
+        root = image(offline)
         harness.Cluster.__init__(self, [harness.OURS] * count, networks=networks)
         try:
             for node in self.nodes():
@@ -224,9 +225,9 @@ class BootedMachines(machines.Machines):
 
 
 class BootedTest(machines.MachinesTest):
-    def booted(self, count: int, networks: int = 1) -> BootedMachines:
+    def booted(self, count: int, networks: int = 1, offline: str = OFFLINE) -> BootedMachines:
         """New machines, which are removed when the test ends."""
-        lab = BootedMachines(count, networks)
+        lab = BootedMachines(count, networks, offline)
         self.addCleanup(lab.close)
         self.addCleanup(self.show_logs, lab)
         return lab
