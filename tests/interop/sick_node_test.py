@@ -50,20 +50,36 @@ def departures(lab, node):
             for left in line.split()}
 
 
-def flapping_line(latency, up, down=6):
-    line = 'between = [[3], [1, 2]], at = "%ds"'
+def flapping_line(latency, up, down=6, sides=([3], [1, 2])):
+    line = 'between = %s, at = "%%ds"' % list(sides)
     faults = 'fault = [{kind = "degrade", %s, latency = "%dms"}, {kind = "cut", %s, for = "%gs", every = "%gs"}]'
-    return THREE + faults % (line % 0, latency, line % 3, down, up + down)
+    return "nodes = %d\n" % sum(map(len, sides)) + faults % (line % 0, latency, line % 3, down, up + down)
 
 
 class FlappingLine(unittest.TestCase):
     def test_explain_says_that_the_node_is_held(self):
-        with booted(flapping_line(80, 1.2), 24) as lab:
-            lab.play(harness.now() + 1)  # it ends with the line up, 3 s before contact is steady
+        with booted(flapping_line(80, 1.2), 60) as lab:
+            lab.play(harness.now() + 1)  # it ends with the line up, 10 s before contact is steady
             answer = " ".join(lab.run(1, lab.program(1, "pvecm"), "explain", check=False).split())
             self.assertIn("node3 is in quarantine, out of the ring, because contact with it keeps breaking off", answer)
             self.assertIn("Node 3 is in quarantine, out of the ring", lab.log_of("daemon2"))
             lab.wait_members([1, 2, 3], 30)
+
+    def assert_majority_goes_on(self, count, sick, latency, down, up):
+        sound = [node for node in range(1, count + 1) if node not in sick]
+        with booted(flapping_line(latency, up, down, (sick, sound)), 110) as lab:
+            lab.play(harness.now() + 1)
+            gap = max(map(lab.gap, sound))
+            harness.record("flapping line", "%d of %d nodes, %d ms" % (len(sick), count, latency), "gap %.1f s" % gap)
+            self.assertLessEqual(gap, 35)
+
+    @harness.long_only
+    def test_a_distant_node_stays_just_long_enough_for_a_ring(self):
+        self.assert_majority_goes_on(3, [3], latency=300, down=6, up=8.5)
+
+    @harness.long_only
+    def test_every_second_node_of_seven_is_behind_it(self):
+        self.assert_majority_goes_on(7, [2, 4, 6], latency=15, down=8, up=1.7)
 
     def assert_spares_the_others(self, seconds, *rhythms):
         def play(latency, up, fast):

@@ -18,6 +18,7 @@ class TokenWait {
     struct Token {
         Received frame;
         link::SentToken name;
+        Seq aru{};
     };
 
     void on_ring(std::size_t members) noexcept { members_ = static_cast<Duration::rep>(members); }

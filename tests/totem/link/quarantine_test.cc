@@ -9,7 +9,7 @@
 namespace link_test {
 namespace {
 
-// Node 3 is so far away that 25 round trips take kTimeout.
+// Node 3 is far away. The ring gets no work done unless a test sets `serves`.
 class QuarantineTest : public ::testing::Test {
   public:
     QuarantineTest() {
@@ -20,24 +20,37 @@ class QuarantineTest : public ::testing::Test {
     }
 
     void pass(Duration time, const std::function<bool(const Packet&)>& drops) {
-        ring.delay_of = [drops, far = distant](const Packet& p) {
-            const Duration delay = p.from == far || p.to == far ? kTimeout / 50 : Fabric::kDelay;
+        ring.delay_of = [drops](const Packet& p) {
+            const Duration delay = p.from == 3 || p.to == 3 ? kTimeout / 50 : Fabric::kDelay;
             return drops(p) ? std::nullopt : std::optional(delay);
         };
-        ring.run(time);
+        for (Duration left = time; left > 0s; left -= 100ms) {
+            ring.run(std::min<Duration>(left, 100ms));
+            for (const unsigned node : {1U, 2U, 3U}) {
+                ring.at(node).layer->on_token(ring.now(), {serves, {}, {}});
+            }
+        }
     }
     // Just too short for fast exclusion.
     void break_line(Duration up = kTimeout * 4 / 10) {
         pass(kTimeout * 9 / 10, between(3, {1, 2}));
         pass(up, nothing);
     }
-    bool passes(const totem::FrameRef& frame) {
+    void flap(Duration time) {
+        for (const Instant end = ring.now() + time; ring.now() < end;) {
+            break_line();
+        }
+    }
+    void starve() {
+        flap(16s);
+        ASSERT_TRUE(quarantined_by(1) && quarantined_by(2));
+    }
+    bool admitted() {
         ring.at(1).frames.clear();
-        ring.send(3, 0, frame);
+        ring.send(3, 0, ring.data(1));
         ring.run(kTimeout / 40);
         return !ring.at(1).frames.empty();
     }
-    bool admitted() { return passes(ring.data(1)); }
     bool quarantined_by(unsigned node) {
         return ring.at(node).layer->contacts().peers.back().withdrawal ==
                totem::link::Withdrawal::kQuarantined;
@@ -58,145 +71,140 @@ class QuarantineTest : public ::testing::Test {
         return changes;
     }
 
-    unsigned distant = 3;
+    bool serves = false;
     Ring ring{3};
 };
 
-// Another node's last contact before the outage is a little newer, and comes after the first
-// charge.
-TEST(Steadiness, LateGossipDoesNotSplitOneBreakInTwo) {
-    using namespace std::chrono_literals;
-    totem::link::Config config;
-    config.detection = 3s;
-    const auto timing = totem::link::Timing::of(config);
-    totem::link::Steadiness peer;
-    const Instant last{100s};
-    peer.on_contact(last + 240ms, last, timing);
-    peer.on_round_trip(240ms);
-    peer.charge(last + 630ms, 100ms, timing);
-    peer.on_contact(last + 640ms, last + 60ms, timing);
-    for (Instant now = last + 730ms; now < last + 10s; now += 100ms) {
-        peer.charge(now, 100ms, timing);
-    }
-    EXPECT_FALSE(peer.unsteady());
+// The visits until the ring serves, of at most 100. Each brings `step` new messages to all members.
+int visits_to_serve(totem::link::Progress& progress, totem::Seq& seq, std::uint32_t step) {
+    int visits = 0;
+    do {
+        seq = seq + step;
+    } while (++visits < 100 && !progress.on_visit({true, seq, seq - step}));
+    return visits;
 }
 
-// After the outage, another node's contact is heard of first, and is two units old by then.
-TEST(Steadiness, WaitingForTheDirectAnswerIsNoFurtherBreak) {
-    using namespace std::chrono_literals;
+TEST(Progress, ANewRingNeedsMoreRotationsThanAnOldOrAnIdleOne) {
+    totem::link::Progress progress;
+    totem::Seq seq{0xFFFFFFF0};
+    for (int rings = 0; rings < 2; ++rings) {
+        EXPECT_FALSE(progress.on_visit({false, seq, seq}));
+        EXPECT_EQ(visits_to_serve(progress, seq, 2), 12);
+        EXPECT_EQ(visits_to_serve(progress, seq, 2), 4);
+        EXPECT_EQ(visits_to_serve(progress, seq, 0), 3);
+        EXPECT_EQ(visits_to_serve(progress, seq, 0), 1);
+    }
+}
+
+TEST(Progress, ATokenWhoseMessagesDoNotArriveDoesNotServe) {
+    totem::link::Progress progress;
+    for (int visits = 0; visits < 100; ++visits) {
+        EXPECT_FALSE(progress.on_visit({true, {5}, {4}}));
+    }
+}
+
+// Another node's last contact before the outage is a little newer. After the outage, its contact is
+// heard of first, and is two units old by then.
+TEST(Steadiness, GossipDoesNotSplitOneBreakInTwo) {
     totem::link::Config config;
     config.detection = 3s;
     const auto timing = totem::link::Timing::of(config);
+    const totem::link::Steadiness::Round blamed{.passed = timing.unit,
+                                                .found = totem::link::Steadiness::Break::kBlamed};
     totem::link::Steadiness peer;
     const Instant last{100s};
     peer.on_contact(last, last, timing);
-    peer.on_round_trip(1ms);
-    const Instant healed = last + 3 * timing.contact;
-    for (Instant now = last + 3 * timing.unit; now < healed; now += timing.unit) {
-        peer.charge(now, timing.unit, timing);
+    peer.on_round(last + 400ms, blamed, timing);
+    peer.on_contact(last + 410ms, last + 60ms, timing);
+    const Instant healed = last + 20s;
+    for (Instant now = last + 550ms; now < healed; now += timing.unit) {
+        peer.on_round(now, blamed, timing);
     }
     peer.on_contact(healed, healed - 2 * timing.unit, timing);
-    peer.charge(healed + timing.unit, timing.unit, timing);
+    peer.on_round(healed + timing.unit, blamed, timing);
     EXPECT_FALSE(peer.unsteady());
-    peer.charge(healed + 3 * timing.unit, timing.unit, timing);
+    peer.on_round(healed + 3 * timing.unit, blamed, timing);
     EXPECT_TRUE(peer.unsteady());
 }
 
-TEST_F(QuarantineTest, ADistantPeerIsNotBlamedForAnsweringLastAfterEachStall) {
-    const auto slower = [](const Packet& p) {
-        return std::optional(p.from == 3 || p.to == 3 ? kTimeout / 16 : Fabric::kDelay);
-    };
-    ring.delay_of = slower;
-    ring.run(10 * kTimeout);
-    for (int stalls = 0; stalls < 10; ++stalls) {
-        pass(2 * kTimeout, [](const Packet& /*any*/) { return true; });
-        ring.delay_of = slower;
-        ring.run(kTimeout / 2);
-    }
-    EXPECT_FALSE(ever_quarantined(1));
-    EXPECT_FALSE(ever_quarantined(2));
-}
-
-TEST_F(QuarantineTest, BeginsWithTheSecondBreakAndEndsWhenContactIsSteady) {
-    break_line();
+TEST_F(QuarantineTest, BeginsWhenTheRingStarvesAndEndsWhenContactIsSteady) {
+    flap(11s);
     EXPECT_TRUE(admitted());
     EXPECT_TRUE(ring.undisturbed());
-    break_line();
+    flap(5s);
     EXPECT_FALSE(admitted());
     EXPECT_EQ(ring.excluded(1), Nodes{3});
-    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal,
-              totem::link::Withdrawal::kQuarantined);
-    pass(kTimeout, nothing);
+    serves = true;
+    pass(9s, nothing);
+    EXPECT_FALSE(admitted());
+    pass(2s, nothing);
     EXPECT_TRUE(admitted());
-    EXPECT_TRUE(ever_quarantined(2));
     EXPECT_FALSE(ever_quarantined(3));
 }
 
-TEST_F(QuarantineTest, IsKnownToTheQuarantinedNodeAlsoDuringItsBreaks) {
+TEST_F(QuarantineTest, SparesAPeerWhileTheRingServes) {
+    serves = true;
+    flap(60s);
+    EXPECT_FALSE(ever_quarantined(1));
+}
+
+TEST_F(QuarantineTest, LeavesASingleBreakToTheTimers) {
+    pass(20s, nothing);
+    pass(8s, between(3, {1, 2}));
+    pass(1s, nothing);
+    EXPECT_FALSE(ever_quarantined(1));
+}
+
+TEST_F(QuarantineTest, SparesAPeerWhoseBreaksAddUpToLittle) {
+    pass(20s, nothing);
+    flap(3s);
+    EXPECT_FALSE(ever_quarantined(1));
+}
+
+TEST_F(QuarantineTest, EndsLaterIfTheRingStarvesWithoutThePeerToo) {
+    starve();
+    pass(20s, nothing);
+    EXPECT_FALSE(admitted());
+    pass(6s, nothing);
+    EXPECT_TRUE(admitted());
+}
+
+TEST_F(QuarantineTest, LastsThroughOutagesOnlyIfTheyLeaveTooLittleTime) {
+    starve();
+    serves = true;
+    flap(60s);
+    EXPECT_FALSE(admitted());
     for (int time = 0; time < 4; ++time) {
-        break_line();
+        break_line(6s);
     }
+    EXPECT_TRUE(admitted());
+}
+
+TEST_F(QuarantineTest, IsKnownToTheQuarantinedNodeAlsoDuringItsBreaks) {
+    starve();
+    serves = true;
+    flap(5s);
     EXPECT_EQ(own_quarantines(3), std::vector{1});
-    pass(2 * kTimeout, nothing);
+    pass(11s, nothing);
     EXPECT_EQ(own_quarantines(3), (std::vector{1, 0}));
     EXPECT_TRUE(own_quarantines(1).empty());
 }
 
-TEST_F(QuarantineTest, IsForgottenByAQuarantinedNodeThatStaysCutOff) {
-    break_line();
-    break_line();
+TEST_F(QuarantineTest, IsForgottenIfTheNodeStaysCutOff) {
+    starve();
     pass(11 * kTimeout, between(3, {1, 2}));
     EXPECT_EQ(own_quarantines(3), (std::vector{1, 0}));
+    EXPECT_FALSE(quarantined_by(1));
 }
 
 TEST_F(QuarantineTest, IsSharedByTheSteadyNodes) {
     ring.at(1).quorum = 3;  // so only node 2 blames the breaks on node 3
-    break_line();
-    break_line(kTimeout / 10);
+    flap(16s);
     ring.at(1).quorum = 2;
-    pass(kTimeout / 5, nothing);
+    serves = true;
     EXPECT_FALSE(admitted());
-    pass(kTimeout, nothing);
+    pass(11s, nothing);
     EXPECT_TRUE(admitted());
-}
-
-TEST_F(QuarantineTest, SparesAPeerThatIsSteadyBetweenItsBreaks) {
-    for (int time = 0; time < 4; ++time) {
-        break_line(kTimeout * 12 / 10);
-    }
-    EXPECT_FALSE(ever_quarantined(1));
-}
-
-TEST_F(QuarantineTest, LastsThroughShortOutagesOnlyIfTheyLeaveTooLittleTime) {
-    break_line();
-    break_line(kTimeout / 4);
-    for (int time = 0; time < 4; ++time) {
-        pass(kTimeout * 6 / 10, between(3, {1, 2}));
-        pass(kTimeout / 4, nothing);
-    }
-    EXPECT_FALSE(admitted());
-    for (int time = 0; time < 8; ++time) {
-        pass(kTimeout * 4 / 10, between(3, {1, 2}));
-        pass(kTimeout * 4 / 10, nothing);
-    }
-    EXPECT_TRUE(admitted());
-}
-
-TEST_F(QuarantineTest, BeginsAfterShortOutagesThatLeaveTooLittleTime) {
-    for (int time = 0; time < 30; ++time) {
-        pass(kTimeout * 6 / 10, between(3, {1, 2}));
-        pass(kTimeout / 4, nothing);
-    }
-    EXPECT_EQ(ring.at(1).layer->contacts().peers.back().withdrawal,
-              totem::link::Withdrawal::kQuarantined);
-}
-
-TEST_F(QuarantineTest, SparesAPeerWhoseShortOutagesLeaveHalfOfTheTime) {
-    for (int time = 0; time < 30; ++time) {
-        pass(kTimeout * 45 / 100, between(3, {1, 2}));
-        pass(kTimeout * 45 / 100, nothing);
-    }
-    EXPECT_FALSE(ever_quarantined(1));
 }
 
 TEST_F(QuarantineTest, SparesAPeerWhoseRoundTripSuddenlyGrows) {
@@ -208,17 +216,39 @@ TEST_F(QuarantineTest, SparesAPeerWhoseRoundTripSuddenlyGrows) {
     EXPECT_FALSE(ever_quarantined(1));
 }
 
+TEST_F(QuarantineTest, IsLeftToAnOlderReleaseThatIsTooFarAwayToFollow) {
+    const auto announce = [this](unsigned to, unsigned older) {
+        ring.step(to, [&](auto& layer, auto& out) {
+            layer.on_announcement(ring.now(), {NodeId{older}, true, true, true}, out);
+        });
+    };
+    announce(1, 2);
+    announce(2, 1);
+    starve();
+    ring.delay_of = [](const Packet& /*any*/) { return std::optional<Duration>(kTimeout / 50); };
+    ring.run(2s);
+    EXPECT_TRUE(admitted());
+}
+
+TEST_F(QuarantineTest, TakesARoundTripOfSecondsForABreak) {
+    ring.delay_of = [](const Packet& p) {
+        return std::optional<Duration>(p.from == 3 || p.to == 3 ? 1s : Fabric::kDelay);
+    };
+    ring.run(20s);
+    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
+}
+
 TEST_F(QuarantineTest, GoesOnWhileASoundNodeIsOutsideTheRing) {
-    break_line();
-    break_line(kTimeout / 10);
+    starve();
     const totem::NodeList both(std::vector{NodeId{1}, NodeId{3}});
     ring.send(1, 0, encode(ring.pool(), totem::Join{NodeId{1}, NodeId{1}, 0, both, {}}));
     EXPECT_FALSE(admitted());
 }
 
 TEST_F(QuarantineTest, APeerThatAnotherMemberAdmitsALittleSoonerIsNotExcludedAgain) {
-    break_line();
-    break_line(kTimeout * 3 / 4);
+    starve();
+    serves = true;
+    pass(10s, nothing);
     ASSERT_FALSE(admitted());
     ring.at(1).inputs.clear();
     ring.form_ring(false);
@@ -227,105 +257,70 @@ TEST_F(QuarantineTest, APeerThatAnotherMemberAdmitsALittleSoonerIsNotExcludedAga
 }
 
 TEST_F(QuarantineTest, EndsWithARestart) {
-    break_line();
-    break_line(kTimeout / 10);
+    starve();
     ring.restart(3);
     pass(kTimeout / 5, nothing);
     EXPECT_TRUE(admitted());
 }
 
-// Node 1 does not see the restart, and would be the only member that quarantines node 3.
+// Node 1 does not see the restart.
 TEST_F(QuarantineTest, EndsForAPeerThatOnlyAnotherMemberReaches) {
-    break_line();
-    break_line(kTimeout / 10);
+    starve();
     pass(kTimeout * 9 / 10, between(3, {1, 2}));
-    ASSERT_TRUE(quarantined_by(1));
     ring.restart(3);
-    pass(kTimeout * 6 / 10, between(3, {1}));
+    serves = true;
+    pass(11s, between(3, {1}));
     EXPECT_FALSE(quarantined_by(2));
     EXPECT_FALSE(quarantined_by(1));
 }
 
+// On a congested line, only the heartbeats to one member may pass for a while.
+TEST_F(QuarantineTest, GoesOnWhileThePeerAnswersOnlyAMemberThatFollows) {
+    ring.at(2).quorum = 3;
+    flap(16s);
+    ring.at(2).quorum = 2;
+    pass(2s, between(3, {1}));
+    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
+}
+
+TEST_F(QuarantineTest, TheNodeBehindTheLineBlamesNoPeerHoweverLongItFlaps) {
+    for (int time = 0; time < 200; ++time) {
+        pass(kTimeout / 5, between(3, {1}));
+        break_line();
+    }
+    EXPECT_FALSE(ever_quarantined(3));
+}
+
+TEST_F(QuarantineTest, IsSuspendedWhenASoundNodeFails) {
+    starve();
+    pass(kTimeout * 12 / 10, between(2, {1, 3}));
+    EXPECT_TRUE(admitted());
+}
+
 TEST_F(QuarantineTest, SparesAPeerThatQuorumNeeds) {
     ring.at(1).quorum = 3;
-    break_line();
-    break_line();
+    flap(30s);
     EXPECT_TRUE(admitted());
 }
 
 TEST_F(QuarantineTest, SparesAPeerIfTheQuorumOfTheRestIsContested) {
     ring.at(1).quorum = ring.at(2).quorum = std::nullopt;
-    break_line();
-    break_line();
+    flap(30s);
     EXPECT_TRUE(admitted());
 }
 
 TEST_F(QuarantineTest, StallsOfTheWholeNetworkAreNotBlamedOnTheFarthestNode) {
+    const auto slower = [](const Packet& p) {
+        return std::optional(p.from == 3 || p.to == 3 ? kTimeout / 16 : Fabric::kDelay);
+    };
+    ring.delay_of = slower;
+    ring.run(10 * kTimeout);
     for (auto stall = kTimeout / 2; stall < 2 * kTimeout; stall += 10ms) {
         pass(stall, [](const Packet&) { return true; });
-        pass(kTimeout * 4 / 10, nothing);
+        ring.delay_of = slower;
+        ring.run(kTimeout / 2);
     }
     EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2) || ever_quarantined(3));
-}
-
-TEST_F(QuarantineTest, APeerThatHasJustReturnedCannotAccuseASteadyMember) {
-    const totem::FrameRef join =
-        encode(ring.pool(), totem::Join{NodeId{3}, NodeId{3}, Fabric::kRing.seq,
-                                        totem::NodeList(ring.at(3).config.nodes),
-                                        totem::NodeList(std::vector{NodeId{2}})});
-    break_line();
-    EXPECT_FALSE(passes(join));
-    pass(3 * kTimeout, nothing);
-    EXPECT_TRUE(passes(join));
-}
-
-// Node 3 is near, and node 1 so far away that 25 round trips take kTimeout.
-class QuarantineBesideADistantNode : public QuarantineTest {
-  public:
-    void SetUp() override {
-        distant = 1;
-        for (const unsigned node : {1U, 2U, 3U}) {
-            ring.at(node).config.token = kTimeout * 12 / 10;
-            ring.restart(node);
-        }
-        ring.form_ring(true);
-        pass(2 * kTimeout, nothing);
-    }
-    void end_ring(Duration up) {
-        pass(2 * kTimeout, between(3, {1, 2}));
-        pass(up, nothing);
-    }
-};
-
-TEST_F(QuarantineBesideADistantNode, LastsAsLongAsTheirRingNeeds) {
-    end_ring(kTimeout * 4 / 10);
-    end_ring(kTimeout * 4 / 10);
-    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
-    pass(kTimeout, nothing);
-    EXPECT_FALSE(quarantined_by(1) || quarantined_by(2));
-}
-
-TEST_F(QuarantineBesideADistantNode, SparesAPeerThatIsSteadyBetweenItsBreaks) {
-    for (int time = 0; time < 4; ++time) {
-        end_ring(kTimeout * 12 / 10);
-    }
-    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
-}
-
-TEST_F(QuarantineBesideADistantNode, SparesAPeerWhoseBreaksEndNoRing) {
-    for (int time = 0; time < 30; ++time) {
-        break_line(kTimeout / 4);
-    }
-    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
-}
-
-TEST_F(QuarantineBesideADistantNode, SparesAPeerInALocalNetwork) {
-    distant = 0;
-    pass(kTimeout, nothing);
-    for (int time = 0; time < 4; ++time) {
-        end_ring(kTimeout * 4 / 10);
-    }
-    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
 }
 
 TEST(Budget, LastingLossAddsNoHeartbeats) {
