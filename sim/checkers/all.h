@@ -126,7 +126,7 @@ inline void add_link_checkers(Recorder& recorder, const Options& options) {
     if (only_partitions(options.profile) && !draws_quarantine(options.profile)) {
         recorder.add_checker<Components>(options);
     }
-    if (only_partitions(options.profile)) {
+    if (draws_quarantine(options.profile)) {
         recorder.add_checker<Quarantine>(options);
     }
     if (only_partitions(options.profile) || only_network_faults(options.profile) ||

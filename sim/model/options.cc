@@ -9,6 +9,7 @@
 #include "sim/model/file_faults.h"
 #include "sim/model/migration.h"
 #include "sim/model/profile.h"
+#include "sim/model/quarantine_faults.h"
 #include "sim/model/quorum_faults.h"
 #include "sim/model/random.h"
 #include "sim/model/single_faults.h"
@@ -231,7 +232,8 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
     options.duration = duration;
     options.profile = profile;
     options.layer = layer;
-    options.files.on = layer == Layer::kStack && profile.ends_with("files");
+    options.files.on =
+        layer == Layer::kStack && (profile.ends_with("files") || draws_quarantine(profile));
     constexpr std::array<milliseconds, 4> kTokens = {milliseconds{300}, milliseconds{1000},
                                                      milliseconds{1000}, milliseconds{3000}};
     options.ring = timers(draws.pick(kTokens), draws);
@@ -249,10 +251,8 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
     draw_load(options, draws);
     options.core = draws.chance(500) ? all_nodes(nodes) : draw_group(draws, nodes);
     options.two_node = nodes == 2 && draws.chance(500);
-    options.wait_for_all = draws.chance(250) && !draws_quarantine(profile);
-    if (!draws_quarantine(profile)) {
-        draw_votes(options);
-    }
+    options.wait_for_all = draws.chance(250);
+    draw_votes(options);
     options.clients = draws.between(1, 2);
     options.sealed = profile.starts_with("sealed");
     draw_flood(options);
@@ -266,6 +266,8 @@ Options draw_options(std::uint64_t seed, std::uint32_t nodes, Duration duration,
     if (is_healthy_cluster(profile) && options.files.on) {
         options.ring = timers(milliseconds{draws.chance(150) ? 2000 : 1000}, draws);
         draw_healthy_cluster(options);
+    } else if (draws_quarantine(profile) && options.files.on) {
+        draw_quarantine_options(options);
     }
     set_migration_options(options);
     if (draws_sleep(options)) {

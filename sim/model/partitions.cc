@@ -215,10 +215,13 @@ void draw_contact_options(Options& options) {
         options.networks.detection = draws.chance(850) ? options.ring.token : milliseconds{0};
     }
     if (options.timers == Timers::kShipped) {
-        options.networks.detection = shipped_detection();
+        const bool off =
+            draws_quarantine(options.profile) && options.nodes <= 8 && draws.chance(250);
+        options.networks.detection = off ? milliseconds{0} : shipped_detection();
     }
     const bool undisturbed = options.profile == "calm" || is_healthy_cluster(options.profile) ||
-                             only_network_faults(options.profile) || migrates(options);
+                             only_network_faults(options.profile) || migrates(options) ||
+                             draws_quarantine(options.profile);
     if (undisturbed || runs_config(options) ||
         !(draws.chance(500) || only_partitions(options.profile))) {
         return;

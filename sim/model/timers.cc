@@ -73,7 +73,9 @@ std::optional<Timers> timers_named(std::string_view name) {
 
 Timers default_timers(const Options& options) {
     constexpr std::uint32_t kNodesMost = 32;
-    return options.seed % 2 == 1 && options.nodes <= kNodesMost ? Timers::kShipped : Timers::kShort;
+    // The times of quarantine follow from HA, so short timers would not make its runs shorter.
+    const bool wanted = options.seed % 2 == 1 || draws_quarantine(options.profile);
+    return wanted && options.nodes <= kNodesMost ? Timers::kShipped : Timers::kShort;
 }
 
 void set_timers(Options& options, Timers timers) {

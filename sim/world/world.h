@@ -124,6 +124,7 @@ class World {
     std::uint64_t ended_by_cuts_ = 0;  // cfsds
     std::uint64_t rings_after_heal_ = 0;
     std::array<std::uint64_t, 11> formed_{};
+    Instant repaired_at_{};  // the last heal; `healed_at_` may be put off from there
     Instant healed_at_{};
     std::vector<Where> stragglers_;          // arrivals of frames from before the last heal
     std::vector<std::uint64_t> installs_;    // of each node, before the last heal

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/model/profile.h"
+#include "sim/model/quarantine_faults.h"
 #include "sim/world/world.h"
 
 namespace sim {
@@ -15,6 +16,21 @@ namespace {
 // The target of L6 is 3; timers that expire at unlucky moments cost one or two more (measured:
 // docs/internals/protocol.md, GATHER).
 constexpr std::uint64_t kRingsAfterHeal = 5;
+
+bool any_in_quarantine(const SimNodes& nodes, NodeMask among) {
+    for (std::uint32_t node = 0; node < nodes.size(); ++node) {
+        if ((among & mask_of(node)) == 0 || nodes[node]->stack() == nullptr) {
+            continue;
+        }
+        for (const auto& contact : nodes[node]->stack()->stack().contacts().peers) {
+            if (contact.withdrawal == totem::link::Withdrawal::kQuarantined &&
+                (among & mask_of_ids({&contact.peer, 1})) != 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
 
 }  // namespace
 
@@ -49,8 +65,12 @@ bool World::has_settled() {
 }
 
 void World::on_phase() {
-    // The time that a heal may take counts from when all nodes have one corosync.conf.
-    if (const Instant agreed = faults_.converged_at(now_); healed_ && agreed > healed_at_) {
+    // The time that a heal may take counts from when all nodes have one corosync.conf, and none
+    // is in quarantine.
+    const bool quarantine =
+        healed_ && now_ < repaired_at_ + kQuarantineEndsWithin && any_in_quarantine(nodes_, core_);
+    if (const Instant agreed = quarantine ? now_ : faults_.converged_at(now_);
+        healed_ && agreed > healed_at_) {
         postponed_ += agreed - healed_at_;
         note_heal(core_, agreed);
     } else if (now_ >= after(phases_.front().first + postponed_) || has_settled()) {
@@ -137,6 +157,7 @@ void World::note_heal(NodeMask core, Instant at) {
 void World::heal(NodeMask core) {
     recorder_.log(now_, "All faults end; connected are " + members_text(core));
     faults_.heal(now_, core);
+    repaired_at_ = now_;
     note_heal(core, now_);
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         if ((dead_ & mask_of(node)) == 0) {

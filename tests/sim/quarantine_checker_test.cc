@@ -19,8 +19,7 @@ constexpr NodeMask kNear = 0b011;
 constexpr NodeMask kFar = 0b100;
 constexpr NodeMask kAll = 0b111;
 
-// Three nodes in one ring, with a detection time of 1 s. Node 3 has a round trip of 80 ms, so a
-// full bucket takes 2 s to empty.
+// Three nodes in one ring, with a detection time of 1 s. Node 3 has a round trip of 80 ms.
 class Lines {
   public:
     static Options options() {
@@ -53,6 +52,13 @@ class Lines {
         const Fault fault{.kind = kind};
         tell(FaultChanged{at(0), &fault, true});
     }
+    void end(const FaultKind& kind) {
+        const Fault fault{.kind = kind};
+        tell(FaultChanged{at(0), &fault, false});
+    }
+    void write(std::uint32_t node, cfs::Refusal refusal = cfs::Refusal::kNone) {
+        tell(FileAnswered{at(node), 0, refusal, {}});
+    }
     void wait(Duration time) {
         for (const Instant end = now_ + time; now_ < end;) {
             now_ += 10ms;
@@ -73,30 +79,9 @@ class Lines {
         tell(StateChanged{at(node), totem::State::kOperational, totem::State::kGather,
                           totem::GatherReason::kExcluded});
     }
-    void quarantine(NodeMask nodes, bool begins = true) {
-        for (std::uint32_t node = 0; node < 3; ++node) {
-            if ((nodes & mask_of(node)) != 0) {
-                tell(ContactChanged{at(node), totem::TraceKind::kWithdrawn, id_of(2),
-                                    begins ? 3U : 0U});
-            }
-        }
-    }
-    // The second outage of node 3 has just filled the bucket.
-    void fail_twice(NodeMask nodes = kFar) {
-        cut(nodes);
-        wait(1500ms);
-        cut(0);
-        wait(400ms);
-        cut(nodes);
-        wait(600ms);
-    }
-    void keep_failing() {
-        for (int i = 0; i < 3; ++i) {
-            wait(900ms);
-            cut(0);
-            wait(400ms);
-            cut(kFar);
-        }
+    // By node 1.
+    void quarantine(std::uint32_t node, bool begins = true) {
+        tell(ContactChanged{at(0), totem::TraceKind::kWithdrawn, id_of(node), begins ? 3U : 0U});
     }
 
     [[nodiscard]] std::string verdict() {
@@ -109,126 +94,67 @@ class Lines {
     Instant now_{};
 };
 
-class Quarantined : public ::testing::Test, public Lines {
+// The line of node 3 has just failed.
+class SickNode : public ::testing::Test, public Lines {
   protected:
+    static constexpr fault::Cut kLine{{kNear, kFar}};
+
     void SetUp() override {
         check<Quarantine>();
-        fail_twice();
-        quarantine(kNear);
-        install(kNear);
-        keep_failing();
-        wait(1200ms);
-        ASSERT_EQ(verdict(), "");
+        begin(kLine);
+        write(0);
+        write(1);
     }
 };
 
-TEST(Quarantine, OneOutageIsNoReason) {
-    Lines lines;
-    lines.check<Quarantine>();
-    lines.cut(kFar);
-    lines.wait(3s);
-    lines.quarantine(kNear);
-    EXPECT_EQ(lines.verdict(), "L21");
-}
-
-TEST(Quarantine, StallsOfTheWholeNetworkAreNoReason) {
-    Lines lines;
-    lines.check<Quarantine>();
-    lines.fail_twice(kAll);
-    lines.quarantine(kNear);
-    EXPECT_EQ(lines.verdict(), "L21");
-}
-
-TEST(Quarantine, RepeatedOutagesBeginIt) {
-    Lines lines;
-    lines.check<Quarantine>();
-    lines.fail_twice();
-    lines.keep_failing();
-    EXPECT_EQ(lines.verdict(), "L22");
-}
-
-TEST(Quarantine, TheOthersFollow) {
-    Lines lines;
-    lines.check<Quarantine>();
-    lines.fail_twice();
-    lines.quarantine(0b001);
-    lines.cut(0);
-    lines.wait(400ms);
-    EXPECT_EQ(lines.verdict(), "");
-    lines.wait(200ms);
-    EXPECT_EQ(lines.verdict(), "L22");
-}
-
-TEST_F(Quarantined, ItEndsWhenTheBucketIsEmpty) {
-    cut(0);
-    wait(2200ms);
-    quarantine(kNear, false);
-    install(kAll);
-    wait(20s);
+TEST_F(SickNode, OnlyItMayBeQuarantined) {
+    quarantine(2);
     EXPECT_EQ(verdict(), "");
+    quarantine(1);
+    EXPECT_EQ(verdict(), "L21");
 }
 
-TEST_F(Quarantined, ItEndsNoSooner) {
-    cut(0);
-    wait(1s);
-    quarantine(kNear, false);
-    wait(100ms);
+TEST_F(SickNode, EachOtherNodeWritesAlsoWithASlowDisk) {
+    begin(fault::SlowDisk{kAll, 1s});
+    wait(44s);
+    write(0);
+    write(1, cfs::Refusal::kNotWritable);
+    EXPECT_EQ(verdict(), "");
+    wait(1100ms);
     EXPECT_EQ(verdict(), "L22");
 }
 
-TEST_F(Quarantined, ItEndsNoLater) {
-    cut(0);
-    wait(4s);
-    EXPECT_EQ(verdict(), "L21");
-}
-
-TEST_F(Quarantined, ARestartEndsIt) {
-    tell(Failed{at(2)});
-    wait(50ms);
-    cut(0);
-    tell(Started{at(2)});
-    wait(1s);
-    EXPECT_EQ(verdict(), "L21");
-}
-
-TEST_F(Quarantined, ALongSilenceEndsIt) {
-    wait(8s);
+TEST_F(SickNode, SoundNodesThatAreFarApartGetTheTimeOfARing) {
+    begin(fault::Latency{{0b001, 0b010}, 500ms});
+    wait(54s);
     EXPECT_EQ(verdict(), "");
     wait(2s);
-    EXPECT_EQ(verdict(), "L21");
+    EXPECT_EQ(verdict(), "L22");
 }
 
-TEST_F(Quarantined, ItNeedsQuorumWithoutThePeer) {
-    cut(kAll);
-    wait(1s);
+TEST_F(SickNode, ASoundMinorityIsPromisedNothing) {
+    begin(fault::HostPause{0b010});
+    wait(100s);
     EXPECT_EQ(verdict(), "");
-    wait(1s);
-    EXPECT_EQ(verdict(), "L21");
 }
 
-TEST_F(Quarantined, ThePeerThenReturns) {
-    cut(0);
-    wait(2200ms);
-    quarantine(kNear, false);
-    wait(20s);
-    EXPECT_EQ(verdict(), "L21");
+TEST_F(SickNode, ItsQuarantineMayEndLate) {
+    quarantine(2);
+    end(kLine);
+    wait(29s);
+    quarantine(2, false);
+    wait(10s);
+    EXPECT_EQ(verdict(), "");
 }
 
-TEST_F(Quarantined, TheRingStays) {
-    leave_ring(0);
-    install(kNear);
-    wait(200ms);
+TEST_F(SickNode, ItsQuarantineMustEndAfterTheRepair) {
+    quarantine(2);
+    wait(10s);
+    end(kLine);
+    wait(29s);
+    EXPECT_EQ(verdict(), "");
+    wait(2s);
     EXPECT_EQ(verdict(), "L23");
-}
-
-TEST_F(Quarantined, TheRingMayChangeJustBeforeTheEndIsReported) {
-    cut(0);
-    wait(2200ms);
-    leave_ring(0);
-    wait(50ms);
-    quarantine(kNear, false);
-    wait(200ms);
-    EXPECT_EQ(verdict(), "");
 }
 
 TEST(Quarantine, HeavyLossKeepsANodeOut) {
