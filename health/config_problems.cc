@@ -111,8 +111,9 @@ bool check_installed(const Facts& facts, Findings& found) {
         finding.variant = "rejected";
     } else if (config.shared > config.installed) {
         finding.variant = "not-installed";
-    } else if (members_running(facts, config.installed) != 0) {
-        finding.variant = config.shared < config.installed ? "older" : "edited";
+    } else if (config.shared < config.installed && members_running(facts, config.installed) != 0) {
+        // With equal versions either file may be the edit, though /etc/pve was written last.
+        finding.variant = "older";
         finding.remedy = {{facts.self, "pvecm config apply " + config.path}};
     }
     found.push_back(finding);

@@ -53,9 +53,11 @@ TEST(Remedies, AnEditThatRunsNeedsARestart) {
     }
 }
 
+TEST(Remedies, AnEditOnTheHostIsNotSpreadAfterTheClustersFileWasSavedAgain) {
+    EXPECT_EQ(problems_of(with_files({5, 5, 5}, 5, 5, false)), "config_not_in_use/edited 1");
+}
+
 TEST(Remedies, AnEditInTheClusterIsUndoneWithTheHostsFile) {
-    EXPECT_EQ(problems_of(with_files({5, 5, 5}, 5, 5, false)),
-              "config_not_in_use/edited 1: 1 pvecm config apply HOST");
     EXPECT_EQ(problems_of(with_files({5, 6, 6}, 5, 6, true)),
               "config_not_in_use/not-installed 1: 1 pvecm config apply HOST");
 }
