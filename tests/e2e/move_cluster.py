@@ -25,7 +25,7 @@ done
 
 
 def readme_commands(package: str = "quorate-totemd") -> list[str]:
-    """The README's commands to unpack the package and to install it."""
+    """The README's commands to unpack the package, to check the node and to install it."""
     with open(os.path.join(harness.SOURCE, "README.md")) as file:
         block = file.read().split("## Try it on your cluster")[1].split("```")[1]
     return [line.split("  #")[0].replace("quorate-totemd_", package + "_") for line in block.strip().splitlines()]
@@ -91,7 +91,7 @@ class MoveTest(booted_machines.BootedTest):
     def unpack(self, package="quorate-totemd", node=1):
         """Does the README's first step, and returns its command that installs."""
         shutil.copy(booted_machines.packages()[package], self.lab.booted[node].path("/root"))
-        unpack, install = readme_commands(package)
+        unpack, _check, install = readme_commands(package)
         self.lab.shell(node, unpack)
         return install
 
