@@ -432,6 +432,24 @@ TEST(DeviceReload, ComesAndGoes) {
     }
 }
 
+// As pcs and crmsh remove a device.
+TEST_F(DeviceTest, OnlyTheLoneNodeWithItsVoteKeepsQuorumWhenTwoNodeReplacesIt) {
+    for (const NodeId node : both) {  // without a line for wait_for_all
+        cluster.start(
+            {.self = node, .expected_votes = 3, .device = votequorum::DeviceOptions{.votes = 1}});
+    }
+    form_with_device();
+    for (const std::uint32_t id : {1, 2}) {
+        cluster.form(ids({id}));
+        TestNode& node = cluster.at(id);
+        node.votes.reconfigure({.self = NodeId{id}, .expected_votes = 2, .two_node = true},
+                               node.out);
+        EXPECT_EQ(node.quorate(), id == 1) << "before any message";
+        cluster.settle(ids({id}));
+        EXPECT_EQ(node.quorate(), id == 1);
+    }
+}
+
 // The other node may count on the device too, so the link layer must not hold it.
 TEST_F(DeviceTest, AQuorumThatRestsOnItIsContested) {
     using totem::link::SideQuorum;

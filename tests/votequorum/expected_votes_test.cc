@@ -1,6 +1,7 @@
 // How many votes are expected, and whose word on it is heeded (properties.md Q7, Q9):
 // samples/quorumtool-*.txt retold, and what commands leave behind when nodes part and start anew.
 #include <algorithm>
+#include <array>
 
 #include "tests/votequorum/vote_quorum_test.h"
 
@@ -259,6 +260,48 @@ TEST_F(ExpectedVotes, AnOverrideOutlivesAReloadThatLeavesTheVotesAlone) {
     node.votes.reconfigure(options, node.out);
     cluster.settle(ids({1}));
     EXPECT_EQ(numbers(node), (Numbers{false, 4, 4, 1, 3}));
+}
+
+// Node 3 has an override, and node 2 has joined it. Node 1 is off.
+class OverriddenPair : public VoteQuorumTest {
+  public:
+    using Three = std::array<std::uint32_t, 3>;
+
+    static votequorum::Options file(std::uint32_t self, const Three& votes) {
+        votequorum::Options options{
+            .self = NodeId{self}, .votes = votes.at(self - 1), .expected_votes = 0};
+        for (std::uint32_t id = 1; id <= votes.size(); ++id) {
+            options.listed.push_back(NodeId{id});
+            options.listed_votes[NodeId{id}] = votes.at(id - 1);
+            options.expected_votes += votes.at(id - 1);
+        }
+        return options;
+    }
+    Numbers after_reload(const Three& before, const Three& next) {
+        cluster.start(file(2, {4, 1, 1}));
+        cluster.start(file(3, before));
+        cluster.form(ids({3}));
+        set_expected(3, 1, ids({3}));
+        EXPECT_TRUE(cluster.quorate({2, 3}));
+        for (const std::uint32_t id : {3, 2}) {
+            cluster.at(id).votes.reconfigure(file(id, next), cluster.at(id).out);
+            cluster.settle(ids({2, 3}));
+        }
+        EXPECT_EQ(numbers(cluster.at(2)), numbers(cluster.at(3)));
+        return numbers(cluster.at(3));
+    }
+};
+
+TEST_F(OverriddenPair, KeepsItsOverrideIfOnlyAnAbsentNodeGetsOtherVotes) {
+    EXPECT_EQ(after_reload({1, 1, 1}, {4, 1, 1}), (Numbers{true, 2, 2, 2, 2}));
+}
+
+TEST_F(OverriddenPair, LosesItsOverrideIfItIsAMajorityByTheNewFile) {
+    EXPECT_EQ(after_reload({4, 1, 1}, {1, 1, 1}), (Numbers{true, 3, 3, 2, 2}));
+}
+
+TEST_F(OverriddenPair, LosesItsOverrideIfAMemberGetsOtherVotes) {
+    EXPECT_EQ(after_reload({4, 1, 1}, {4, 2, 1}), (Numbers{false, 7, 7, 3, 4}));
 }
 
 // Node 1 is off, so the votes present do not reach the configured ones.

@@ -118,9 +118,6 @@ class Ballot {
     // Expected after a reload: the same; but to a quorate ring with allow_downscale the file only
     // says how few they may be.
     [[nodiscard]] std::uint32_t expected_by_file() const;
-    // Whether the expected votes outlive a reload to `options`. Those that an administrator or
-    // last_man_standing has lowered do, if the reload leaves the votes alone.
-    [[nodiscard]] bool keeps_expected_with(const Options& options) const;
     [[nodiscard]] std::optional<std::uint32_t> most_expected() const noexcept { return tracked_; }
     [[nodiscard]] const Options& options() const noexcept { return options_; }
     // Every node ever heard of, ascending; the own one always.

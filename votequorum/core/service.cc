@@ -7,6 +7,7 @@
 
 #include "totem/core/check.h"
 #include "totem/core/mutant.h"
+#include "votequorum/core/reload.h"
 
 namespace votequorum {
 
@@ -444,7 +445,7 @@ Outcome VoteQuorum::cancel_wait_for_all(Outbox& out) {
 }
 
 void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
-    const bool keeps_expected = ballot_.keeps_expected_with(options);
+    const bool keeps_expected = keeps_expected_votes(ballot_, options);
     const std::uint32_t device_votes = ballot_.device_votes();
     const bool waited = ballot_.waiting_for_all();
     ballot_.reconfigure(options);
