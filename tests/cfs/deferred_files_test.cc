@@ -346,6 +346,27 @@ TEST(DeferredFiles, AnUncertainPutIsNotSentAgain) {
     EXPECT_EQ(mount.listing(), (Listing{{"", "/"}, {"/f", "text"}}));
 }
 
+TEST(DeferredFiles, AnUncertainFileIsNotListedButKeepsItsName) {
+    TestMount mount;
+    mount.written("f.tmp.7", "text");
+    mount.refusals = {Refusal::kUncertain};
+    mount.rename("f.tmp.7", "f");
+    EXPECT_EQ(mount.listing(), (Listing{{"", "/"}}));
+    mount.fs.put("f.tmp.7", "of another node");
+    EXPECT_EQ(mount.rename("f.tmp.7", "f"), Errno::kStale);
+}
+
+TEST(DeferredFiles, ADirectoryWithOnlyAnUncertainFileCanBeRemoved) {
+    TestMount mount;
+    mount.fs.mkdir("d");
+    mount.written("d/f.tmp.7", "text");
+    mount.refusals = {Refusal::kUncertain};
+    mount.rename("d/f.tmp.7", "d/f");
+    EXPECT_EQ(mount.rmdir("d"), Errno::kOk);
+    mount.pass(DeferredFiles::kDropAfter);
+    EXPECT_TRUE(mount.files.empty());
+}
+
 TEST(DeferredFiles, AFileThatWasOnlyCreatedNeverReplacesAnother) {
     TestMount mount;
     mount.older_member = true;
