@@ -221,6 +221,44 @@ TEST(Vouching, UnacknowledgedWritesDoNotBeatADeviceHalf) {
     EXPECT_TRUE(lose_a_half({1, 2}, {3, 4}, 3).all_have("acknowledged"));
 }
 
+// Node 1 is paused while node 2 sends writes, whose callers give up. It stores them behind a cut.
+void leave_a_tail_on_node_1(Site& site) {
+    site.follow_quorum();
+    site.node(1).paused = true;
+    const auto tickets = {site.make(2, "b"), site.make(2, "c"), site.make(2, "d"),
+                          site.make(2, "e")};
+    site.run(50ms);
+    for (const std::uint64_t ticket : tickets) {
+        site.input(2, cfs::CallerGone{ticket});
+    }
+    site.split({{1}, {2}});
+    site.node(1).paused = false;
+}
+
+TEST(Vouching, UnacknowledgedWritesDoNotBeatTheirSenderWithTwoNode) {
+    Site site({1, 2});
+    site.node(1).two_node = site.node(2).two_node = true;
+    leave_a_tail_on_node_1(site);
+    site.run(1s);
+    ASSERT_TRUE(site.has(1, "e"));
+    ASSERT_TRUE(site.writes(2, "acknowledged"));
+    site.meet();
+    EXPECT_TRUE(site.all_have("acknowledged"));
+    EXPECT_EQ(site.saved(1) + site.saved(2), 0U);
+}
+
+TEST(Vouching, UnacknowledgedWritesDoNotBeatADeviceHalfThatHasRestarted) {
+    Site site({1, 2}, true);
+    leave_a_tail_on_node_1(site);
+    site.node(1).ring->log.back().quorate = false;  // the device votes for node 2
+    site.restart(2);
+    site.run(15s);
+    ASSERT_TRUE(site.has(1, "e"));
+    ASSERT_TRUE(site.writes(2, "acknowledged"));
+    site.meet();
+    EXPECT_TRUE(site.all_have("acknowledged"));
+}
+
 TEST(Vouching, AWriteThatItsSenderHasRepeatedIsNoDivergentChange) {
     Site site({1, 2}, true);
     site.follow_quorum();

@@ -11,6 +11,12 @@ import harness
 from files import MOUNT
 from harness import OURS, wait_for
 
+# Each has its own directory, since the kernel runs one rename at a time in a directory.
+KILLED_REPLACES = """cd /etc/pve; for d in d*; do
+    timeout -s KILL 2 perl -MFcntl -e 'chdir shift; sysopen F, "f.tmp.$$", O_WRONLY | O_CREAT | O_EXCL;
+        syswrite F, "x"; close F; rename "f.tmp.$$", "f"' $d &
+done; wait"""
+
 
 class WaitingWrites(proxmox.ProxmoxTest):
     def test_a_killed_copy_does_not_empty_the_file_later(self):
@@ -134,6 +140,36 @@ class Outages(proxmox.ProxmoxTest):
             self.replace_cfsd(older, harness.BIN)
             self.assertEqual(self.read(3, proxmox.GUEST), "memory: 512")
             self.assertNotRegex(self.log(older), "cannot be read|newer protocol")
+
+
+class UnacknowledgedTail(proxmox.DeviceTest):
+    def write_stays(self, restart):
+        """Node 1 stores 12 replaces of node 2 after their callers were killed, and after a cut."""
+        self.shell(2, "cd %s; mkdir $(seq -f d%%g 12)" % MOUNT)
+        self.signal(1, signal.SIGSTOP)
+        self.shell(2, KILLED_REPLACES)
+        self.lab.lab("partition", "1", "2,3" if restart else "2")
+        if restart:
+            self.kill(2)
+        self.signal(1, signal.SIGCONT)
+        wait_for("the tail", lambda: self.listing(1, "d12") == ["f"], 20)
+        self.lab.wait_members([2], 60)
+        if restart:
+            self.start(2)
+        self.wait_status([2], 60, writable=True, synced=[2])
+        self.write(2, proxmox.GUEST, "acknowledged")
+        self.heal()
+        self.wait_regular([1, 2])
+        self.assertEqual([self.read(node, proxmox.GUEST) for node in (1, 2)], ["acknowledged"] * 2)
+
+    def test_with_two_node(self):
+        self.begin(2, proxmox.OPTION + "two_node: 1")
+        self.write_stays(restart=False)
+
+    @harness.long_only
+    def test_with_a_device_and_a_restart_of_the_survivor(self):
+        self.begin_with_device()
+        self.write_stays(restart=True)
 
 
 @harness.long_only
