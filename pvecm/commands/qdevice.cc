@@ -263,6 +263,22 @@ bool cfsd_took_local_file(Context& context) {
            file->text() == running_text(context);
 }
 
+// A sleeper would miss the change, and could then get the device's vote by its old file. Without
+// that vote, removing the device is the only way back to quorum.
+std::string why_device_stays(const totem::config::ClusterConfig& config, bool device_votes) {
+    const auto sleeper =
+        std::ranges::find_if(config.nodes, [](const auto& node) { return node.asleep; });
+    if (sleeper == config.nodes.end() || config.quorum.device.model.empty() || !device_votes) {
+        return {};
+    }
+    const std::string name =
+        sleeper->name.empty() ? std::to_string(sleeper->nodeid) : sleeper->name;
+    return "the QDevice is needed while " + name +
+           " is asleep. Start both nodes, run 'pvecm wake " + name +
+           "', and repeat the command. If a node is gone for good, first remove it with 'pvecm "
+           "delnode'";
+}
+
 // The daemons vote until no node counts on them. Only then are they stopped.
 std::string unlist_device(Context& context, const Values& values, const std::string& offline,
                           ConfigChange& draft, StagedChange& change) {
@@ -274,8 +290,11 @@ std::string unlist_device(Context& context, const Values& values, const std::str
     if (!seen) {
         return seen.error();
     }
+    std::string error = why_device_stays(draft.config(), seen->device_voting);
+    if (!error.empty()) {
+        return error;
+    }
     const auto layout = layout_of(context, target->text);
-    std::string error;
     // Until the reload, an interrupted run's quorum is still the device's.
     const bool lowered =
         options.request.written && seen->quorate && seen->lowered_to != 0 &&

@@ -295,6 +295,12 @@ class Troubles(SleepTest):
         self.assert_one_cluster([2])
         self.assertEqual(self.votes(2), "1z 1")
         wait_for("health", lambda: self.said(2, "health").startswith("OK: "), 30)
+        said = " ".join(self.refused(2, "qdevice", "remove", "-yes").split())
+        self.assertIn("needed while node1 is asleep", said)
+        self.assertIn("device {", lab.run(2, "cat", SHARED_CONF))
+        lab.pvecm(2, "delnode", "node1", "-yes")
+        lab.pvecm(2, "qdevice", "remove", "-yes")
+        self.assert_one_cluster([2])
 
 
 if __name__ == "__main__":
