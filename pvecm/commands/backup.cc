@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cfs/backup/cfsd_reader.h"
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/pmxcfs_writer.h"
 #include "pvecm/backup/restore_plan.h"
@@ -276,6 +277,12 @@ class Restoration {
 int run_restore(Context& context, const Values& values) {
     const std::string& path = values.text("file");
     const auto backup = cfs::read_pmxcfs_database(path);
+    if (std::error_code error; !backup && std::filesystem::path(path).filename() == "cfs.db" &&
+                               std::filesystem::is_regular_file(path, error)) {
+        const auto saved = cfs::read_cfsd_database(std::filesystem::absolute(path, error));
+        return saved ? Restoration(context, values, saved->tree()).run()
+                     : fail(context, saved.error());
+    }
     if (!backup) {
         return fail(context, backup.error().text);
     }
