@@ -58,7 +58,8 @@ enum class Kind : std::uint8_t {
     kDuplicateId,
     // peer runs corosync.conf `version`, and via has `newer`. what = removed if that lacks peer;
     // rival if via's file is to be kept whatever its version, by text = apply, copy or leave;
-    // apart (never stored) if peer answers, but the two files keep it out of the ring
+    // apart (never stored) if peer answers, but the two files keep it out of the ring, or with
+    // text = keeper its own wait; takeover if the keeper peer waits because via had an override
     kStaleConfig,
     kFirewall,  // the kernel has refused a frame of `node` with EPERM
     kKilled,    // via has told the ring daemon of peer to stop

@@ -95,6 +95,7 @@ struct ConfigFacts {
     Provider provider = Provider::kFine;
     std::string path{};  // the host's file
     std::string backup_path{};
+    std::string state_directory{};
     std::int64_t installed = 0;  // the version of the host's file
     std::int64_t shared = 0;     // that of cfsd's file
     std::int64_t backup = 0;     // that of the file at `backup_path`

@@ -77,7 +77,8 @@ class Problems {
             return;
         }
         if (const Event* apart = present_.first({Kind::kStaleConfig, self(), node, {}, "apart"})) {
-            merge(findings_, {Cause::kRivalConfig, {node}, {self()}, {*apart}, "apart"});
+            const Cause cause = apart->text == "keeper" ? Cause::kKeeperWaits : Cause::kRivalConfig;
+            merge(findings_, {cause, {node}, {self()}, {*apart}, "apart"});
             return;
         }
         if (peer != nullptr && peer->what == "held") {

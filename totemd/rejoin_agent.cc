@@ -108,8 +108,10 @@ reconfig::rejoin::Origin RejoinAgent::read_origin() const {
     return read(Record::kOrigin, rest).value_or(reconfig::rejoin::Origin{confirmed});
 }
 
+// Without a pause: a keeper that loses power must know afterwards that the last sleeper had left.
 void RejoinAgent::write(Record record, std::string text) {
-    records_.try_emplace(record, path_of(record), false).first->second.write(std::move(text));
+    records_.try_emplace(record, path_of(record), false, std::chrono::seconds(0))
+        .first->second.write(std::move(text));
 }
 
 RejoinAgent::~RejoinAgent() {

@@ -30,7 +30,7 @@ class Assessment {
     // A node of release 94bb336 with a higher version (kNoDonor). Like corosync, it would make this
     // node stop when they first meet.
     [[nodiscard]] std::optional<Notice> newer_in_old_release() const;
-    // A difference that neither node can settle: kRival or kDiffers.
+    // A difference that neither node can settle: kRival, kDiffers or kTakenOver.
     [[nodiscard]] std::optional<Notice> difference() const;
 
   private:
@@ -40,7 +40,11 @@ class Assessment {
     };
 
     [[nodiscard]] Encounter meet(const Peer& peer, const Standing& theirs) const {
-        return {now_, *setup_, *origin_, *peers_, *own_, in_use_, peer, theirs};
+        return {
+            now_, *setup_, *origin_, *peers_, *own_, in_use_, peer, theirs, has_taken_over(peer)};
+    }
+    [[nodiscard]] bool has_taken_over(const Peer& peer) const {
+        return successor_ != peers_->end() && &successor_->second == &peer;
     }
     void keep_outsiders_apart();
     [[nodiscard]] static bool in_ring_of(const Peer& peer, const std::vector<Outsider>& some);
@@ -54,7 +58,8 @@ class Assessment {
     const Standing* own_;
     const Origin* origin_;
     const Peers* peers_;
-    bool in_use_;  // see Encounter
+    bool in_use_;                      // see Encounter
+    Peers::const_iterator successor_;  // see OwnFile::taken_over_by()
     std::vector<Outsider> unfit_;
     std::vector<Outsider> refusing_;
 };

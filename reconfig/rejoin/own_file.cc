@@ -117,6 +117,33 @@ void OwnFile::follow(Instant now, const Setup& setup, const RingState& ring, con
     }
     confirm(setup, ring, peers);
     ignore_outvoted(now, peers);
+    notice_takeover(now, peers);
+}
+
+// The keeper remembers it, since that ring loses its override whenever one of its nodes reboots.
+// A node that is outvoted was overridden beside a running cluster, and has taken nothing over.
+void OwnFile::notice_takeover(Instant now, const Peers& peers) {
+    returning_ = returning_ && own_.quorum == Quorum::kNone;
+    const auto was_seen = [this](NodeId node) { return is_among(origin_.seen, node); };
+    const auto may_take_over = [&](NodeId node) {
+        const auto has_outvoted_it = [&](const Peers::value_type& entry) {
+            const Peer& witness = entry.second;
+            return was_seen(entry.first) && (witness.fresh(now) || witness.current()) &&
+                   witness.standing && is_among(witness.standing->outvoted, node);
+        };
+        return returning_ && own_.keeper && own_.lists(node) && !was_seen(node) &&
+               !is_among(own_.outvoted, node) && std::ranges::none_of(peers, has_outvoted_it);
+    };
+    if (may_take_over(taken_over_by_)) {
+        return;
+    }
+    const auto found = std::ranges::find_if(peers, [&](const Peers::value_type& entry) {
+        const Peer& peer = entry.second;
+        return may_take_over(entry.first) && peer.fresh(now) && peer.standing &&
+               peer.standing->quorum == Quorum::kOverride &&
+               std::ranges::none_of(peer.standing->members, was_seen);
+    });
+    taken_over_by_ = found != peers.end() ? found->first : kNoNode;
 }
 
 void OwnFile::follow_members(const Setup& setup, const RingState& ring) {

@@ -22,6 +22,9 @@ class OwnFile {
 
     [[nodiscard]] const Standing& standing() const noexcept { return own_; }
     [[nodiscard]] const Origin& origin() const noexcept { return origin_; }
+    // A node that this keeper had gone on without, and has heard with an override since its start;
+    // else kNoNode. Both then have files that the other lacks.
+    [[nodiscard]] NodeId taken_over_by() const noexcept { return taken_over_by_; }
 
     friend bool operator==(const OwnFile&, const OwnFile&) = default;
 
@@ -33,6 +36,7 @@ class OwnFile {
     void confirm(const Setup& setup, const RingState& ring, const Peers& peers);
     void follow_members(const Setup& setup, const RingState& ring);
     void ignore_outvoted(Instant now, const Peers& peers);
+    void notice_takeover(Instant now, const Peers& peers);
     void update_standing();
 
     Origin origin_;
@@ -43,6 +47,9 @@ class OwnFile {
     bool loaded_in_majority_ = false;  // see Candidate
     bool had_majority_ = false;        // since the start
     bool rolled_back_ = false;         // the running file is older than one that was confirmed
+    // It has started with a stored origin, as a new disk does not, and has had no quorum since.
+    bool returning_ = !origin_.seen.empty();
+    NodeId taken_over_by_ = kNoNode;
 };
 
 }  // namespace reconfig::rejoin

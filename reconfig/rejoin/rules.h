@@ -22,7 +22,8 @@ struct Encounter {
     const Standing& own;
     bool in_use = false;  // a ring with a majority runs this node's file
     const Peer& peer;
-    const Standing& theirs;  // the standing of `peer`
+    const Standing& theirs;       // the standing of `peer`
+    bool has_taken_over = false;  // `peer` has, from this keeper; see OwnFile
 
     [[nodiscard]] bool is_member() const { return peer.membership.has_value(); }
     [[nodiscard]] bool lists_us() const { return peer.listing == Listing::kListed; }
@@ -36,7 +37,7 @@ enum class QuorumVerdict : std::uint8_t { kProceed, kWait };
 [[nodiscard]] FileVerdict judge_file(const Encounter& e);
 // For a peer outside this node's ring.
 [[nodiscard]] RingVerdict judge_ring(const Encounter& e);
-// For a peer outside this node's ring that it refuses.
+// For a peer outside this node's ring that it refuses, or that has taken over.
 [[nodiscard]] QuorumVerdict judge_quorum(const Encounter& e);
 // The command that ends a difference which no rule settles. Both nodes name the same file to keep.
 [[nodiscard]] Remedy remedy_for(const Encounter& e, NodeId peer);

@@ -73,6 +73,9 @@ struct Standing {
     [[nodiscard]] std::uint64_t floor() const {
         return confirmed.version != 0 ? confirmed.version : file.version;
     }
+    [[nodiscard]] bool is_waiting_keeper() const {
+        return keeper && quorum == Quorum::kNone && refusal == Refusal::kOwn;
+    }
     [[nodiscard]] bool has_member(NodeId node) const { return is_among(members, node); }
     [[nodiscard]] bool lists(NodeId node) const { return listed.empty() || is_among(listed, node); }
     [[nodiscard]] bool outvotes(const std::vector<NodeId>& side) const {

@@ -1,28 +1,12 @@
 // The command line as a report shows it, ready to be pasted into a shell.
 #pragma once
 
-#include <algorithm>
-#include <cctype>
 #include <span>
 #include <string>
-#include <string_view>
+
+#include "health/shell_word.h"
 
 namespace sim::ask {
-
-inline std::string shell_word(const std::string& word) {
-    const auto plain = [](char c) {
-        return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-               std::string_view("%+,-./:=_").find(c) != std::string_view::npos;
-    };
-    if (!word.empty() && std::ranges::all_of(word, plain)) {
-        return word;
-    }
-    std::string quoted = "'";
-    for (const char c : word) {
-        quoted += c == '\'' ? "'\\''" : std::string{c};
-    }
-    return quoted + '\'';
-}
 
 // Without the options that have no influence on the answer.
 inline std::string command_line(std::span<char*> words) {
@@ -33,7 +17,7 @@ inline std::string command_line(std::span<char*> words) {
             ++i;
         } else if (!word.starts_with("--jobs=") && !word.starts_with("--report=")) {
             line += ' ';
-            line += shell_word(word);
+            line += health::shell_word(word);
         }
     }
     return line;

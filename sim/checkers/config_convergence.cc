@@ -76,7 +76,7 @@ void ConfigConvergence::on_confirmed(const QuorumInput& event) {
 
 void ConfigConvergence::on_remedy(const QuorumInput& event) {
     constexpr std::uint32_t kLeave = 3;
-    constexpr std::uint32_t kWake = 4;  // the side that was kept may lack a wake
+    constexpr std::uint32_t kWake = 5;  // the side that was kept may lack a wake
     looks_in_vain_ = 0;
     repairs_draft_ = repairs_draft_ || runs_unconfirmed();
     if (excuse() == nullptr && event.value != kLeave && !(event.value == kWake && side_chosen_)) {

@@ -54,6 +54,8 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
     void set_full(bool full) noexcept { full_ = full; }
     // `pvecm leave`.
     void forget_record() { records_.clear(); }
+    // `rm totemd_origin`.
+    void forget_origin() { records_.erase(Record::kOrigin); }
 
     // ---- the daemon
     // Reads the file into HostFiles::config: before each start and each reload.

@@ -201,7 +201,7 @@ Recorder::Line Recorder::line(const QuorumInput& e) {
         "gets corosync.conf version {a} under an override",
         "has no more faults, like all others",
         "gets the command that was named: {a:pvecm conflict keep|scp and restart|pvecm config "
-        "apply|pvecm leave|pvecm wake}",
+        "apply|pvecm leave|restart without files|pvecm wake}",
         "has another corosync.conf than others, and no node names a command",
         "has lost the record of its last confirmed corosync.conf"};
     return {kInputs.at(static_cast<std::size_t>(e.kind)), e.where, {}, e.value, 0, 0};

@@ -12,6 +12,7 @@ from harness import wait_for
 from health_lab import PRINTED, SYSTEMCTL
 from machines import CONF, TOOLS
 
+ORIGIN = "/var/lib/corosync/totemd_origin"
 PORT_DELAY = 4
 WAITS = "waits up to 30 s for another node"
 
@@ -99,6 +100,92 @@ class OldKeeper(KeeperTest):
         self.wait_votes([1, 2, 3], "1 1z 1z")
         self.assert_guest_on(2, [1, 2, 3])
         lab.shell(1, "test -s /var/lib/pve-cluster/old-*/cfs.db")
+
+
+class Takeover(KeeperTest):
+    def keeper_dies(self):
+        lab = self.night()
+        lab.shell(1, "for i in {1..300}; do echo $i >/etc/pve/night; done")
+        wait_for("the keeper's record", lambda: "seen 2" not in lab.run(1, "cat", ORIGIN), 10)
+        lab.stop_daemons(1, signal="KILL")
+        lab.write(1, TOOLS + "/systemctl", SYSTEMCTL, "755")
+        return lab
+
+    def first_sleeper_takes_over(self):
+        lab = self.keeper_dies()
+        lab.start_daemons(3)
+        lab.wait_members([3], 20, quorate=False)
+        lab.pvecm(3, "expected", "1", "-yes")
+        lab.wait_writable([3])
+        return lab
+
+    def both_take_the_guest(self):
+        lab = self.keeper_dies()
+        for node in (2, 3):
+            lab.start_daemons(node)
+        lab.wait_members([2, 3], 20, quorate=False)
+        self.wait_votes([2, 3], "4k 1z 1z")
+        lab.pvecm(2, "expected", "2", "-yes")
+        lab.wait_writable([2, 3])
+        self.move_guest()
+        return lab
+
+    def choices_after_a_boot(self):
+        self.boot_keeper()
+        wait_for("the choices", lambda: "To keep /etc/pve of node" in self.said(1, "explain"), 30)
+        self.assertFalse(self.lab.members(1)[0])
+        return [found["command"] for found in PRINTED.finditer(self.lab.attempt(1, "pvecm", "explain")[1])]
+
+    def test_the_override_outlasts_the_boot_of_the_other_sleeper(self):
+        lab = self.first_sleeper_takes_over()
+        self.watch_quorum(3)
+        lab.start_daemons(2)
+        self.wait_votes([2, 3], "4k 1z 1z")
+        self.assert_one_cluster([2, 3])
+        self.assert_kept_quorum(3)
+
+    def test_the_first_choice_keeps_the_files_of_the_sleepers(self):
+        lab = self.both_take_the_guest()
+        first, _ = self.choices_after_a_boot()
+        self.assertIn('"keeper_waits"', self.said(1, "explain", "-json"))
+        wait_for("the pointer", lambda: "explain' on node1 says why" in self.said(2, "explain"), 15)
+        lab.shell(1, first)
+        lab.pvecm(1, "wait-quorum")
+        self.assert_guest_on(2, [1])
+        self.assert_one_cluster([1, 2, 3])
+        self.assert_guest_on(2, [1, 2, 3])
+        lab.shell(1, "pvecm restore /var/lib/pve-cluster/old-*/cfs.db /etc/pve/night -yes")
+        self.assertEqual(lab.run(1, "cat", "/etc/pve/night").strip(), "300")
+
+    @harness.long_only
+    def test_the_second_choice_saves_them(self):
+        lab = self.first_sleeper_takes_over()
+        lab.shell(3, "echo x >/etc/pve/morning")
+        _, second = self.choices_after_a_boot()
+        lab.shell(1, second)
+        self.assert_one_cluster([1, 3])
+        lab.pvecm(1, "conflict", "restore")
+        self.assertEqual(lab.shell(1, "cat /etc/pve/{night,morning}").split(), ["300", "x"])
+
+    @harness.long_only
+    def test_a_power_cut_after_each_step_and_sleepers_that_vanish(self):
+        lab = self.both_take_the_guest()
+        lab.shell(1, "cfsd --export-pmxcfs /var/lib/pve-cluster/config.db")
+        first, _ = self.choices_after_a_boot()
+        steps = first.split(" && ")
+        for count in range(1, steps.index("rm -f " + ORIGIN) + 1):
+            lab.shell(1, " && ".join(steps[:count]))
+            lab.stop_daemons(1, signal="KILL")
+            self.assertEqual(self.choices_after_a_boot()[0], first)
+        lab.lab("partition", "1", "2,3")
+        lab.shell(1, " && ".join(steps[:2]))
+        lab.shell(1, first)
+        lab.wait_members([1], 20)
+        self.assertNotEqual(lab.attempt(1, "pvecm", "wait-quorum", "-timeout", "15")[0], 0)
+        lab.shell(1, "test ! -e /etc/pve/nodes/node1/qemu-server/100.conf")
+        lab.lab("heal")
+        self.assert_one_cluster([1, 2, 3])
+        self.assert_guest_on(2, [1, 2, 3])
 
 
 @harness.long_only

@@ -3,6 +3,7 @@
 
 #include "health/changes.h"
 #include "health/checks.h"
+#include "health/keeper_commands.h"
 #include "tests/health/clusters.h"
 
 namespace health::health_test {
@@ -76,6 +77,17 @@ TEST(Health, OverriddenSleepersAreNotToldToBringTheKeeperBack) {
     // A node that stayed awake has the keeper's files.
     facts.nodes[1].asleep = false;
     EXPECT_EQ(override_of().variant, "");
+}
+
+TEST(Health, AKeeperGivesUpItsDatabaseBeforeItsWaitEnds) {
+    const std::string as_new = rejoin_as_new(true, "/my state");
+    EXPECT_TRUE(as_new.ends_with(
+        "rm -f '/my state/totemd_origin' && systemctl start totemd && systemctl start cfsd"));
+    EXPECT_LT(as_new.find("cfs.db*"), as_new.find("stop totemd"));
+    const std::string with_config = rejoin_with_config(false, "node2:/c", "/c");
+    EXPECT_TRUE(with_config.ends_with(
+        "mv /c.kept /c && systemctl start corosync && systemctl start pve-cluster"));
+    EXPECT_LT(with_config.find("config.db*"), with_config.find("stop corosync"));
 }
 
 TEST(Changes, QuorumAfterAStartMayBeTheEndOfAKeepersWait) {

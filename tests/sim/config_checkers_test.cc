@@ -261,7 +261,7 @@ TEST_F(Steps, SleepingNeedsNoChoiceOfFilesWithoutAnOverride) {
 }
 
 TEST_F(Steps, AWakeIsRepeatedOnlyAfterAChoiceOfFiles) {
-    constexpr std::uint32_t kWake = 4;
+    constexpr std::uint32_t kWake = 5;
     options.quorum.device_votes = 1;
     ConfigConvergence chosen(findings, options);
     chosen.on(FileSideChosen{at(0)});

@@ -273,6 +273,7 @@ class FactsReader {
         using Provider = ::health::ConfigFacts::Provider;
         ::health::ConfigFacts& config = facts_->config;
         config.path = sources_->config_path;
+        config.state_directory = state_directory();
         config.backup_path = totem::host::backup_path(config.path, "cfsd");
         config.backup = version_in(text_or_empty(config.backup_path));
         std::error_code error;

@@ -262,6 +262,9 @@ Lines Sentences::what_to_do(const ::health::Finding& finding) const {
         lines.push_back(std::exchange(start, "Then run on ") + place(step) + ": " +
                         printable_path(step.command));
     }
+    if (std::string text = filled(problem_of(finding).otherwise, finding); !text.empty()) {
+        lines.push_back(std::move(text));
+    }
     return lines;
 }
 
@@ -346,6 +349,10 @@ std::string Sentences::misconfiguration(const Event& event) const {
     if (event.kind == Kind::kStaleConfig && event.what == "replaced") {
         return "It had version " + number_text(event.version) + ", and the cluster's has " +
                number_text(event.newer) + '.';
+    }
+    if (event.kind == Kind::kStaleConfig && event.what == "takeover") {
+        return "Since its start, " + peer + " has heard " + name(event.via) +
+               " with lowered expected votes.";
     }
     if (event.kind == Kind::kStaleConfig) {
         return when + peer + " ran corosync.conf version " + number_text(event.version) + ", and " +

@@ -7,8 +7,10 @@
 
 namespace totem::daemon {
 
-RecordsStore::RecordsStore(std::string path, bool keep_old)
-    : path_(std::move(path)), keep_old_(std::make_shared<bool>(keep_old)) {}
+RecordsStore::RecordsStore(std::string path, bool keep_old, std::chrono::seconds pause)
+    : path_(std::move(path)),
+      keep_old_(std::make_shared<bool>(keep_old)),
+      thread_("totemd-records", pause) {}
 
 void RecordsStore::write(std::string text) {
     thread_.submit([path = path_, keep_old = keep_old_, text = std::move(text)] {

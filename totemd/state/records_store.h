@@ -14,11 +14,11 @@ namespace totem::daemon {
 
 class RecordsStore {
   public:
-    // The least time between two writes.
     static constexpr std::chrono::seconds kWriteEvery{1};
 
-    // With `keep_old`, the file that is there is first renamed to old_path().
-    RecordsStore(std::string path, bool keep_old);
+    // With `keep_old`, the file that is there is first renamed to old_path(). `pause` is the least
+    // time between two writes.
+    RecordsStore(std::string path, bool keep_old, std::chrono::seconds pause = kWriteEvery);
 
     [[nodiscard]] static std::string old_path(const std::string& path) { return path + ".old"; }
 
@@ -31,7 +31,7 @@ class RecordsStore {
   private:
     std::string path_;
     std::shared_ptr<bool> keep_old_;  // until the first write
-    DiskThread thread_{"totemd-records", kWriteEvery};
+    DiskThread thread_;
 };
 
 }  // namespace totem::daemon

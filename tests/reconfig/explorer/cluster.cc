@@ -32,7 +32,7 @@ std::vector<Move> Cluster::commands() const {
     for (const unsigned node : each(running())) {
         if (const Remedy& way = decisions_[node].remedy; way.action != Remedy::Action::kNone) {
             found.push_back(
-                {std::array{kCopy, kApply, kLeave}[static_cast<unsigned>(way.action) - 1],
+                {std::array{kCopy, kApply, kLeave, kEmpty}[static_cast<unsigned>(way.action) - 1],
                  static_cast<std::uint8_t>(raw(way.on) - 1), bit(raw(way.from) - 1)});
         }
     }
@@ -47,15 +47,6 @@ void Cluster::split(Mask side) {
         at(node).ring = without(at(node).ring, lost);
         state_.overridden = without(state_.overridden, lost);
     }
-}
-
-// What is on its disk.
-Node Cluster::stopped(unsigned node) const {
-    const Node& own = at(node);
-    return {.core = cores_->start(node, own.file, own.core),
-            .file = own.file,
-            .tree = own.tree,
-            .ignored = own.ignored};
 }
 
 void Cluster::stop(unsigned node) {
@@ -206,6 +197,10 @@ void Cluster::act(const Move& move) {
         case Move::Kind::kCopy:
             at(move.node).tree = 0;
             return restart(move.node, at(each(move.others).front()).file);
+        case Move::Kind::kEmpty:
+            stop(move.node);
+            at(move.node) = {cores_->start_as_new(at(move.node).core), at(move.node).file};
+            return restart(move.node, at(move.node).file);
         case Move::Kind::kLeave:
             stop(move.node);
             at(move.node) = {};
@@ -290,6 +285,7 @@ bool Cluster::finish_start(unsigned node) {
     if (!has(state_.starting, node) || decisions_[node].stays_out) {
         return false;
     }
+    expect_safe(at(node).successors == 0, "a keeper gains quorum after a takeover");
     const Mask before = quorate();
     state_.starting = without(state_.starting, bit(node));
     check_new_quorum(node, before);
@@ -389,6 +385,19 @@ void Cluster::account_restore(unsigned node) {
     }
 }
 
+void Cluster::account_takeover(unsigned node) {
+    Node& own = at(node);
+    const bool goes_on = site().sleeps && quorum(node) == Quorum::kMajority;
+    own.left_behind = without(goes_on ? kEveryNode : own.left_behind, own.ring);
+    own.successors |= those(heard_by(node), [&](unsigned other) {
+        return quorum(other) == Quorum::kOverride && without(at(other).ring, own.left_behind) == 0;
+    });
+    for (const unsigned peer : each(without(heard_by(node) | bit(node), own.left_behind))) {
+        own.successors = without(own.successors, at(peer).outvoted | at(peer).ignored);
+    }
+    own.successors = is_keeper(node) && has(state_.starting, node) ? own.successors : 0;
+}
+
 void Cluster::account(unsigned node) {
     account_restore(node);
     Node& own = at(node);
@@ -411,6 +420,7 @@ void Cluster::account(unsigned node) {
             without((at(peer).outvoted | at(peer).ignored) & heard_by(node), with_file_of(node));
     }
     own.ignored = without(own.ignored, own.ring);
+    account_takeover(node);
     // A member that has joined other nodes with its file has left the service. Without cfsd, a
     // draft in a quorate ring is a rolling restart, which the administrator has yet to finish.
     // So is a forced file where nothing can pass it on.

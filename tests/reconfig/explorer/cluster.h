@@ -30,7 +30,6 @@ class Cluster : public Situation {
     }
 
     [[nodiscard]] Mask askers_of(unsigned node) const;
-    [[nodiscard]] Node stopped(unsigned node) const;
 
     void act(const Move& move);
     void split(Mask side);
@@ -55,6 +54,7 @@ class Cluster : public Situation {
     void expect(bool holds, const char* otherwise);
     void expect_safe(bool holds, const char* otherwise);
     void account_restore(unsigned node);
+    void account_takeover(unsigned node);
     void account(unsigned node);
     void check_service();
     void check_new_quorum(unsigned node, Mask quorate_before);

@@ -91,6 +91,13 @@ CoreNo Cores::start(unsigned node, FileNo file, CoreNo before) {
     return after;
 }
 
+CoreNo Cores::start_as_new(CoreNo before) {
+    const Core& old = core(before);
+    const Origin& origin = old.own.origin();
+    const Origin rest{origin.forks.empty() ? origin.confirmed : origin.base};
+    return number({{setup(old.node, old.file), rest}, old.node, old.file});
+}
+
 CoreNo Cores::reload(CoreNo before, FileNo file) {
     CoreNo& after = loads_[{before, file, kNodesMax}];
     if (after == 0) {

@@ -97,6 +97,8 @@ class Cores {
 
     // With what the state `before` has stored; 0: nothing.
     [[nodiscard]] CoreNo start(unsigned node, FileNo file, CoreNo before);
+    // The same without the file totemd_origin.
+    [[nodiscard]] CoreNo start_as_new(CoreNo before);
     [[nodiscard]] CoreNo reload(CoreNo before, FileNo file);
     // Whether the node, after a boot, still has no quorum when a port opens almost 30 s late.
     [[nodiscard]] bool outwaits_late_port(unsigned node, FileNo file);

@@ -98,7 +98,7 @@ std::string text(const Move& move) {
     const std::array<std::string, 4> changes{"an option", "own votes", "the entry of " + others,
                                              "all votes to 1"};
     const std::string edit = "edit " + changes[static_cast<unsigned>(move.change)] + " on " + node;
-    const std::array<std::string, 17> texts{others.empty() ? "heal" : "cut off " + others,
+    const std::array<std::string, 18> texts{others.empty() ? "heal" : "cut off " + others,
                                             "stop " + node,
                                             "start " + node,
                                             "boot " + node + " behind a late port",
@@ -109,6 +109,7 @@ std::string text(const Move& move) {
                                             "copy the file of " + others + " to " + node,
                                             "apply on " + node,
                                             "leave on " + node,
+                                            "restart " + node + " without its files",
                                             "sleep " + node,
                                             "wake " + node,
                                             "remove " + node + ", which leaves",

@@ -22,6 +22,7 @@ struct Move {
         kCopy,
         kApply,
         kLeave,
+        kEmpty,
         kSleep,
         kWake,
         kRetire,       // a member passes its votes on, is removed, and leaves

@@ -30,6 +30,15 @@ std::string Situation::text() const {
     return lines;
 }
 
+Node Situation::stopped(unsigned node) const {
+    const Node& own = at(node);
+    return {.core = cores_->start(node, own.file, own.core),
+            .file = own.file,
+            .tree = own.tree,
+            .ignored = own.ignored,
+            .left_behind = own.left_behind};
+}
+
 Mask Situation::running() const {
     return those(kEveryNode, [this](unsigned node) { return at(node).ring != 0; });
 }

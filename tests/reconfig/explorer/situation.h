@@ -28,6 +28,9 @@ struct Node {
     bool met_others = false;
     Mask outvoted = 0;  // absent from its last majority since its start
     Mask ignored = 0;   // outvoted nodes that it has heard with another file
+    // The next two are only set where nodes sleep, and are wide to avoid padding.
+    std::uint16_t left_behind = 0;  // as `outvoted`, but it outlasts a restart
+    std::uint16_t successors = 0;  // those that it has heard with an override, as a starting keeper
 
     friend bool operator==(const Node&, const Node&) = default;
 };
@@ -72,6 +75,8 @@ class Situation {
     [[nodiscard]] bool is_outdated(unsigned node) const;
     // Whether it keeps the votes, and is a majority alone.
     [[nodiscard]] bool is_keeper(unsigned node) const;
+    // What is on its disk.
+    [[nodiscard]] Node stopped(unsigned node) const;
     [[nodiscard]] Mask running() const;
     // The nodes that it asks, and that no cut keeps from it.
     [[nodiscard]] Mask in_reach_of(unsigned node) const;

@@ -228,6 +228,78 @@ TEST_F(Keeper, DoesNotConfirmAFileThatItKnowsToBeOld) {
     EXPECT_FALSE(core(1).standing().is_confirmed());
 }
 
+TEST_F(Keeper, RejoinsANodeOfItsMajorityThatHasOutvotedTheOverride) {
+    start_sleepers();
+    ring({1, 2}, Quorum::kMajority);
+    ring({3}, Quorum::kOverride);
+    run(1s);
+    ring({2}, Quorum::kNone);
+    start(1, as_keeper(night(2)));
+    EXPECT_TRUE(serves_old_file(5s));
+    EXPECT_TRUE(merge(1, 2));
+}
+
+// The sleepers have lowered the expected votes, and edited nothing.
+class Takeover : public Keeper {
+  public:
+    Takeover() {
+        hosts[1].core.reset();
+        start_sleepers();
+        ring({2, 3}, Quorum::kOverride);
+        run(1s);
+    }
+};
+
+TEST_F(Takeover, TheKeeperWaitsAlsoWhenTheSleepersLoseQuorumOrVanish) {
+    boot_image();
+    EXPECT_FALSE(serves_old_file(40s));
+    EXPECT_FALSE(merge(1, 2));
+    start_sleepers();
+    EXPECT_FALSE(serves_old_file(10s));
+    EXPECT_FALSE(merge(1, 3));
+    cut = 1;
+    EXPECT_FALSE(serves_old_file(10s));
+    EXPECT_EQ(problem(1).kind, Kind::kTakenOver);
+    EXPECT_EQ(problem(1).remedy, (Remedy{Action::kEmpty, NodeId{1}, NodeId{2}}));
+}
+
+TEST_F(Takeover, ASleeperWithAnOlderFileIsNotToldToTakeTheKeepers) {
+    hosts[2].core.reset();
+    hosts[3] = {};
+    start(3, file(1));
+    ring({3}, Quorum::kOverride);
+    run(1s);
+    boot_image();
+    EXPECT_FALSE(serves_old_file(40s));
+    EXPECT_EQ(problem(1).remedy, (Remedy{Action::kEmpty, NodeId{1}, NodeId{3}}));
+    EXPECT_FALSE(core(3).problem());
+}
+
+TEST_F(Takeover, TheKeeperJoinsWithoutItsOrigin) {
+    origin.clear();
+    boot_image();
+    run(5s);
+    EXPECT_TRUE(merge(1, 2));
+}
+
+TEST_F(Takeover, TheKeeperJoinsANodeThatWasInItsLastRing) {
+    origin = encode(Origin{.seen = {NodeId{1}, NodeId{2}}});
+    boot_image();
+    run(5s);
+    EXPECT_TRUE(merge(1, 3));
+}
+
+TEST_F(Takeover, TheWaitEndsForGoodOnceTheKeeperIsGivenQuorum) {
+    boot_image();
+    run(5s);
+    for (const Quorum quorum : {Quorum::kMajority, Quorum::kNone}) {
+        ring({1}, quorum);
+        run(1s);
+        EXPECT_TRUE(merge(1, 2));
+        EXPECT_FALSE(core(1).problem());
+    }
+}
+
 class UnlistedDonor : public Rejoin {
   public:
     // While node 3 was off, node 4 has joined, and nodes 1 and 2 have left.
