@@ -81,7 +81,7 @@ struct stat attributes(const TreeView& view, const Entry& entry, Ownership owner
     struct stat st = filled(entry, directory ? 0 : entry.content.size(), ownership);
     st.st_mode = permissions(view, entry, ownership.writable, ownership.rules);
     st.st_mode |= directory ? S_IFDIR : S_IFREG;
-    st.st_nlink = directory ? 2 + view.subdirectories(entry.inode) : 1;
+    st.st_nlink = static_cast<nlink_t>(directory ? 2 + view.subdirectories(entry.inode) : 1);
     if (entry.inode == kRootInode) {
         // As the root of a mount always was; its time is that of the last change anywhere.
         st.st_mtim = st.st_atim = st.st_ctim = {};
