@@ -60,6 +60,16 @@ NEAR_RHYTHMS = list(itertools.product((3, 5), (80, 200, 420), ("freeze", "interf
 # Node 3 is the distant one. Time up, fast exclusion, the node that crashes, when and for how long.
 CRASHES = list(itertools.product((1200, 2000), ("true", "false"), (1, 2), (12500, 32300, 35000), (1000, 20000)))
 CRASH = '}, { kind = "kill", nodes = [%d], at = "%dms", for = "%dms" }]\nexpect'
+# Contact with nodes 1 and 4 hardly ever breaks, but their round trips are too long for a ring.
+SLOW = """
+nodes = 5
+networks = 2
+length = "130s"
+totem = { transport = "knet", secauth = true }
+quorum = { files_follow_quorum = true }
+workload = { messages = "0.1/s", writes = "0.2/s" }
+fault = [{ kind = "degrade", at = "10s", %s }]
+"""
 
 
 def sample(cases, step):
@@ -110,6 +120,14 @@ class FlappingLine(SimulatorTest):
         story = BESIDE % (3, [2, 3], 400, "cut", 1400, 1900)
         self.write("story.toml", story.replace("nodes = [2]", "between = [2, 3]"))
         self.assertLess(self.longest_gap([1, 2, 3]), 30)
+
+    def test_two_nodes_behind_a_jittering_or_narrow_line(self):
+        for line in ('between = [[1, 4], [2, 3, 5]], jitter = "300ms"',
+                     'from = [2, 3, 5], to = [1, 4], jitter = "444ms"',
+                     'between = [[1, 4], [2, 3, 5]], bandwidth = "256kbit"'):
+            with self.subTest(line):
+                self.write("story.toml", SLOW % line)
+                self.assertLess(self.longest_gap([2, 3, 5]), 45)
 
     def test_a_sound_node_crashes_meanwhile(self):
         for _, (up, fast, node, at, lasts) in sample(CRASHES, 15):
