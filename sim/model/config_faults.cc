@@ -52,6 +52,7 @@ class ConfigFaults {
         }
         return nodes & ~(nodes - 1);
     }
+    // Only one argument may draw, since the order of their evaluation differs between machines.
     void add(Duration at, Duration lasts, const FaultKind& kind) {
         schedule_->push_back({at, lasts, kind});
     }
@@ -93,7 +94,8 @@ class ConfigFaults {
             options_->files.on ? FaultKind{fault::ClientCrash{node, 2}} : cut(node)};
         // Sometimes the trouble begins in the middle of the change.
         const Duration edit_at = at + pace_;
-        add(draws_.chance(300) ? edit_at + up_to(edit_takes_) : at, lasts, draws_.pick(troubles));
+        const FaultKind trouble = draws_.pick(troubles);
+        add(draws_.chance(300) ? edit_at + up_to(edit_takes_) : at, lasts, trouble);
         for (std::uint32_t edit = 0; edit < edits; ++edit) {
             add_planned_edit(edit_at + edit_takes_ * edit, draws_.chance(800) ? node : 0);
         }
@@ -145,9 +147,10 @@ class ConfigFaults {
         const Duration lasts = 2 * pace_ + 8 * edit_takes_;
         add(2 * pace_, lasts, fault::Crash{off});
         if (options_->files.on && draws_.chance(400)) {
-            add(3 * pace_ + up_to(4 * edit_takes_), 2 * edit_takes_,
+            const FaultKind trouble =
                 draws_.chance(500) ? FaultKind{fault::ClientCrash{one_of(listed_), 2}}
-                                   : fault::SlowDisk{listed_ & ~one_of(listed_), edit_takes_});
+                                   : fault::SlowDisk{listed_ & ~one_of(listed_), edit_takes_};
+            add(3 * pace_ + up_to(4 * edit_takes_), 2 * edit_takes_, trouble);
         }
         for (int edit = 0; edit < 6; ++edit) {
             const Duration at = 3 * pace_ + edit_takes_ * edit;
@@ -191,7 +194,9 @@ class ConfigFaults {
             add_planned_edit(at + pace_ + up_to(pace_), node);
         }
         if (draws_.chance(400)) {
-            add(at + lasts - pace_ / 2 + up_to(pace_), up_to(pace_), fault::Crash{one_of(listed_)});
+            const fault::Crash crash{one_of(listed_)};
+            const Duration down = up_to(pace_);
+            add(at + lasts - pace_ / 2 + up_to(pace_), down, crash);
         }
         return at + lasts;
     }

@@ -35,7 +35,9 @@ class SleepFaults {
             draw_dead_keeper();
         }
         if (draws_.chance(300)) {
-            add(up_to(morning_), up_to(morning_), fault::SlowDisk{group(), up_to(Millis{3000})});
+            const fault::SlowDisk slow{group(), up_to(Millis{3000})};
+            const Duration lasts = up_to(morning_);
+            add(up_to(morning_), lasts, slow);
         }
         for (const Duration from : {pace_, morning_}) {
             if (draws_.chance(story < 35 ? 500 : 150)) {
