@@ -75,7 +75,7 @@ std::string missing_votes_reason(const ::health::VoteFacts& votes) {
         return " With wait_for_all, which two_node implies, all nodes must be seen once after a "
                "start. With auto_tie_breaker, a change of nodes or votes must reach a majority "
                "of the earlier ones. A node also waits beside a cluster with another "
-               "corosync.conf.";
+               "corosync.conf, and a keeper beside sleepers that have taken over.";
     }
     if (votes.returns_by_itself()) {
         return " It has enough votes, and waits for the ring to form, or for the old leases of a "
