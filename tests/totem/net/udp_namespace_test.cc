@@ -92,7 +92,7 @@ class TwoHosts : public ::testing::Test {
     // socket; the queue for each is made long enough to fill even a privileged process's buffer.
     void expect_no_loss_beside_absent_peers(LinkConfig many) {
         ASSERT_TRUE(Cable::instance().add_second("10.82.0."));
-        ASSERT_TRUE(run("echo 1000000 > /proc/sys/net/ipv4/neigh/second/unres_qlen_bytes"));
+        ASSERT_TRUE(run("ip ntable change name arp_cache dev second queue 500"));
         for (std::uint32_t n = 3; n <= 64; ++n) {
             many.peers.push_back({NodeId{n}, ip("10.82.0." + std::to_string(n))});
         }
@@ -374,6 +374,9 @@ TEST_F(TwoHosts, AnAddressThatMovesToAnotherInterface) {
 // As when a network is configured anew. The kernel counts the memberships of a socket, those of
 // interfaces that are gone as well, and allows 20 of them; here, one.
 TEST_F(TwoHosts, AnInterfaceThatIsMadeAnew) {
+    if (::access("/proc/sys/net/ipv4/igmp_max_memberships", W_OK) != 0) {
+        GTEST_SKIP() << "/proc/sys is read-only here";
+    }
     const std::string make =
         "ip link add ring1 type veth peer name ring2 && ip addr add 10.81.0.1/24 dev ring1 && "
         "ip link set ring1 up && ip link set ring2 up";
