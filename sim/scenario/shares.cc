@@ -43,10 +43,12 @@ totem::Result<Floors, std::string> parse_floors(std::string_view text) {
             return totem::Unexpected<std::string>{
                 "must be properties with a percentage from 0 to 100, as in Q17=60,S3=85"};
         }
-        if (property == "L12" || property == "L17") {
-            floors.erase(property);  // retired, but scripts for earlier releases may name them
-        } else if (!property_words(property)) {
+        const auto words = property_words(property);
+        if (!words) {
             return totem::Unexpected<std::string>{"there is no property " + property};
+        }
+        if (words->name == "retired") {
+            floors.erase(property);  // scripts for earlier releases may still name it
         }
     }
     return floors;
