@@ -15,15 +15,14 @@ constexpr Millis kClockSlack = 1000;
 constexpr Millis kJoinsWithin = 30'000;
 
 // From the earliest time at which the cause of a membership change can have begun.
-Period period_of(const Event& change) {
-    return {change.time - change.duration.value_or(0) - kClockSlack, change.time + kClockSlack};
+Period period_of(const Stamped<Membership>& change) {
+    return {change.time - change.cause_within.value_or(0) - kClockSlack, change.time + kClockSlack};
 }
 
 // The same for the departure of `peer`, which nothing from before its last arrival explains.
-Period period_of(const Timeline& timeline, const Event& change, NodeId peer) {
+Period period_of(const Timeline& timeline, const Stamped<Membership>& change, NodeId peer) {
     Period period = period_of(change);
-    for (const Event* earlier :
-         timeline.all({Kind::kMembership, timeline.self(), kNoNode, period})) {
+    for (const auto* earlier : timeline.all<Membership>({timeline.self(), kNoNode, period})) {
         if (earlier->id < change.id && contains(earlier->joined, peer)) {
             period.from = earlier->time;
         }
@@ -32,65 +31,70 @@ Period period_of(const Timeline& timeline, const Event& change, NodeId peer) {
 }
 
 // From the start of that period until the peer is back.
-Period absence_of(const Timeline& timeline, const Event& change, NodeId peer) {
-    const Event* arrival = timeline.arrival(peer, change);
+Period absence_of(const Timeline& timeline, const Stamped<Membership>& change, NodeId peer) {
+    const auto* arrival = timeline.arrival(peer, change);
     return {period_of(timeline, change, peer).from,
             arrival == nullptr ? Period{}.to : arrival->time + kClockSlack};
 }
 
-// The peer's kLost event about this node. One that it recorded as it returned from its previous
+// The peer's Lost event about this node. One that it recorded as it returned from its previous
 // absence belongs to that.
-const Event* account_of(const Timeline& timeline, const Event& change, NodeId peer) {
-    const auto during = [&](const Event& departure) {
-        return Query{Kind::kLost, peer, timeline.self(), absence_of(timeline, departure, peer)};
+const Stamped<Lost>* account_of(const Timeline& timeline, const Stamped<Membership>& change,
+                                NodeId peer) {
+    const auto during = [&](const Stamped<Membership>& departure) {
+        return Query{peer, timeline.self(), absence_of(timeline, departure, peer)};
     };
-    std::vector<const Event*> accounts = timeline.all(during(change));
-    if (const Event* previous = timeline.departure(peer, change.id)) {
-        std::erase(accounts, timeline.first(during(*previous)));
+    auto accounts = timeline.all<Lost>(during(change));
+    if (const auto* previous = timeline.departure(peer, change.id)) {
+        std::erase(accounts, timeline.first<Lost>(during(*previous)));
     }
     return accounts.empty() ? nullptr : accounts.front();
 }
 
-std::optional<Finding> finding_if(const Event* event) {
+template <typename K>
+std::optional<Finding> finding_if(const Stamped<K>* event) {
     return event == nullptr ? std::nullopt : std::optional(finding_of(*event));
 }
 
 // The others kept this node out of their ring at some time in the period.
 std::optional<Finding> own_quarantine(const Timeline& timeline, const Period& period) {
     const NodeId self = timeline.self();
-    const Event* start = timeline.last({Kind::kStarted, self, kNoNode, {0, period.to}});
-    const Event* event = timeline.last({Kind::kWithdrawn, self, self, period, "held"});
+    const auto* start = timeline.last<Started>({self, kNoNode, {0, period.to}});
+    const auto* event = timeline.last<Withdrawn>(
+        {self, self, period}, having(&Withdrawn::reason, Withdrawal::kQuarantined));
     if (event == nullptr) {
-        event = timeline.last(
-            {Kind::kWithdrawn, self, self, {start == nullptr ? 0 : start->time, period.from}});
+        event = timeline.last<Withdrawn>(
+            {self, self, {start == nullptr ? 0 : start->time, period.from}});
     }
-    return finding_if(event != nullptr && event->what == "held" ? event : nullptr);
+    return finding_if(event != nullptr && event->reason == Withdrawal::kQuarantined ? event
+                                                                                    : nullptr);
 }
 
 // A fault of `node` itself that keeps it out of a ring.
 std::optional<Finding> local_fault(const Timeline& timeline, NodeId node, const Period& period) {
-    for (const Event* event :
-         {timeline.last({Kind::kPaused, node, kNoNode, period, "long"}),
-          timeline.last({Kind::kInterface, node, kNoNode, period, "down"}),
-          timeline.last({Kind::kWithdrawn, kNoNode, node, period, "unresponsive"})}) {
-        if (event != nullptr) {
-            return finding_of(*event);
-        }
+    if (const auto* pause =
+            timeline.last<Paused>({node, kNoNode, period}, having(&Paused::length, Pause::kLong))) {
+        return finding_of(*pause);
     }
-    return std::nullopt;
+    if (const auto* down = timeline.last<Interface>(
+            {node, kNoNode, period}, having(&Interface::state, InterfaceState::kDown))) {
+        return finding_of(*down);
+    }
+    return finding_if(timeline.last<Withdrawn>(
+        {kNoNode, node, period}, having(&Withdrawn::reason, Withdrawal::kUnresponsive)));
 }
 
 // One node's leaving of one membership. Each rule gives nothing if it does not apply.
 class Departure {
   public:
-    Departure(const Timeline& timeline, const Event& change, NodeId peer)
+    Departure(const Timeline& timeline, const Stamped<Membership>& change, NodeId peer)
         : timeline_(&timeline),
           change_(&change),
           peer_(peer),
           period_(period_of(timeline, change, peer)),
           absence_(absence_of(timeline, change, peer)),
           account_(account_of(timeline, change, peer)) {
-        for (const Event* lost : timeline.all({Kind::kLost, kNoNode, peer, period_})) {
+        for (const auto* lost : timeline.all<Lost>({kNoNode, peer, period_})) {
             if (lost->node == self() && lost->id < change.id) {
                 lost_ = *lost;
             } else if (lost->node != self()) {
@@ -114,8 +118,8 @@ class Departure {
     [[nodiscard]] NodeId self() const { return timeline_->self(); }
 
     // A node may have lost the peer twice in the period. The time nearest to the change counts.
-    void add_witness(const Event& lost) {
-        const auto other = std::ranges::find(witnesses_, lost.node, &Event::node);
+    void add_witness(const Stamped<Lost>& lost) {
+        const auto other = std::ranges::find(witnesses_, lost.node, &Stamp::node);
         if (other == witnesses_.end()) {
             witnesses_.push_back(lost);
         } else if (std::abs(lost.time - change_->time) < std::abs(other->time - change_->time)) {
@@ -125,8 +129,9 @@ class Departure {
 
     // The leave message is sent once. A copy can be lost, or overtaken by the new ring.
     [[nodiscard]] bool announced_leave() const {
-        return lost_.what == "left" || std::ranges::any_of(witnesses_, [this](const Event& lost) {
-                   return lost.what == "left" && contains(change_->members, lost.node);
+        return lost_.reason == LossReason::kLeft ||
+               std::ranges::any_of(witnesses_, [this](const Stamped<Lost>& lost) {
+                   return lost.reason == LossReason::kLeft && contains(change_->members, lost.node);
                });
     }
 
@@ -134,36 +139,37 @@ class Departure {
         if (announced_leave()) {
             return finding;
         }
-        if (lost_.kind == Kind::kLost) {
-            finding.evidence.push_back(lost_);
+        if (lost_.node != kNoNode) {
+            finding.evidence.emplace_back(lost_);
         }
         if (account_ != nullptr) {
-            finding.evidence.push_back(*account_);
+            finding.evidence.emplace_back(*account_);
         }
         finding.evidence.insert(finding.evidence.end(), witnesses_.begin(), witnesses_.end());
-        if (const Event* event = timeline_->last({Kind::kContactLost, self(), kNoNode, period_})) {
-            finding.evidence.push_back(*event);
+        if (const auto* event = timeline_->last<ContactLost>({self(), kNoNode, period_})) {
+            finding.evidence.emplace_back(*event);
         }
         return finding;
     }
 
     [[nodiscard]] std::optional<Finding> stopped() const {
-        const Event* stop = timeline_->first({Kind::kStopped, peer_, kNoNode, period_});
-        if (stop != nullptr && (lost_.what == "left" || account_ == nullptr)) {
+        const auto* stop = timeline_->first<Stopped>({peer_, kNoNode, period_});
+        if (stop != nullptr && (lost_.reason == LossReason::kLeft || account_ == nullptr)) {
             return finding_of(*stop);
         }
         if (!announced_leave()) {
-            return finding_if(timeline_->last({Kind::kKilled, self(), peer_, period_}));
+            return finding_if(timeline_->last<Killed>({self(), peer_, period_}));
         }
         const Period now{change_->time - kClockSlack, change_->time + kClockSlack};
-        return finding_if(timeline_->last({Kind::kStaleConfig, self(), peer_, now}))
+        return finding_if(timeline_->last<StaleConfig>({self(), peer_, now}))
             .value_or(Finding{Cause::kCleanStop, {peer_}});
     }
 
     // If it lived to record the loss of this node, its end came later and is not the cause.
     [[nodiscard]] std::optional<Finding> died() const {
-        const Event* start = timeline_->first({Kind::kStarted, peer_, kNoNode, absence_});
-        if (start == nullptr || (start->what != "crash" && start->what != "reset") ||
+        const auto* start = timeline_->first<Started>({peer_, kNoNode, absence_});
+        if (start == nullptr ||
+            (start->previous_end != RunEnd::kCrash && start->previous_end != RunEnd::kReset) ||
             (account_ != nullptr && account_->id < start->id)) {
             return std::nullopt;
         }
@@ -177,13 +183,8 @@ class Departure {
     }
 
     [[nodiscard]] std::optional<Finding> misconfigured() const {
-        for (const Event* event : {timeline_->last({Kind::kDuplicateId, kNoNode, peer_, period_}),
-                                   timeline_->last({Kind::kKey, self(), peer_, period_})}) {
-            if (event != nullptr) {
-                return finding_of(*event);
-            }
-        }
-        return std::nullopt;
+        const auto twin = finding_if(timeline_->last<DuplicateId>({kNoNode, peer_, period_}));
+        return twin ? twin : finding_if(timeline_->last<Key>({self(), peer_, period_}));
     }
 
     [[nodiscard]] std::optional<Finding> one_direction() const {
@@ -198,19 +199,19 @@ class Departure {
 
     // A bad path explains nothing about a peer that may be dead.
     [[nodiscard]] std::optional<Finding> faulty_path() const {
-        if (const Event* held =
-                timeline_->last({Kind::kWithdrawn, kNoNode, peer_, period_, "held"})) {
+        if (const auto* held = timeline_->last<Withdrawn>(
+                {kNoNode, peer_, period_}, having(&Withdrawn::reason, Withdrawal::kQuarantined))) {
             return finding_of(*held);
         }
-        const bool withdrawn = lost_.what == "withdrawn";
-        const bool lossy = lost_.in == "lossy" && (hears(lost_) || account_ != nullptr);
-        if (!hears(lost_) && !withdrawn && !lossy && lost_.what != "cannot_receive") {
+        const bool withdrawn = lost_.reason == LossReason::kWithdrawn;
+        const bool lossy = lost_.in == Fault::kLossy && (hears(lost_) || account_ != nullptr);
+        if (!hears(lost_) && !withdrawn && !lossy && lost_.reason != LossReason::kCannotReceive) {
             return std::nullopt;
         }
-        const Event* start = timeline_->last({Kind::kStarted, self(), kNoNode, {0, change_->time}});
-        std::map<Number, const Event*> paths;
-        for (const Event* path : timeline_->all(
-                 {Kind::kPath, self(), peer_, {start == nullptr ? 0 : start->time, period_.to}})) {
+        const auto* start = timeline_->last<Started>({self(), kNoNode, {0, change_->time}});
+        std::map<Number, const Stamped<Path>*> paths;
+        for (const auto* path : timeline_->all<Path>(
+                 {self(), peer_, {start == nullptr ? 0 : start->time, period_.to}})) {
             paths[path->network] = path;
         }
         for (const auto& [network, path] : paths) {
@@ -218,8 +219,8 @@ class Departure {
                 return findings.front();
             }
         }
-        if (const Event* event =
-                timeline_->last({Kind::kWithdrawn, kNoNode, peer_, period_, "flapping"})) {
+        if (const auto* event = timeline_->last<Withdrawn>(
+                {kNoNode, peer_, period_}, having(&Withdrawn::reason, Withdrawal::kFlapping))) {
             return finding_of(*event);
         }
         return withdrawn || lossy ? std::optional(Finding{Cause::kLoss, {peer_}}) : std::nullopt;
@@ -230,15 +231,15 @@ class Departure {
             return std::nullopt;
         }
         Finding finding{Cause::kNetworkCut, {peer_}, {self()}};
-        for (const Event& witness : witnesses_) {
+        for (const Stamped<Lost>& witness : witnesses_) {
             insert(finding.others, witness.node);
         }
         return finding;
     }
 
     [[nodiscard]] Finding symptom() const {
-        const bool sent_joins = !lost_.echoed && lost_.heard && lost_.heard <= lost_.duration;
-        if (lost_.what == "cannot_receive" || sent_joins) {
+        const bool sent_joins = !lost_.echoed && lost_.heard && lost_.heard <= lost_.gathering;
+        if (lost_.reason == LossReason::kCannotReceive || sent_joins) {
             return {Cause::kNotReceiving, {peer_}};
         }
         if (hears(lost_)) {
@@ -251,19 +252,29 @@ class Departure {
     }
 
     const Timeline* timeline_;
-    const Event* change_;
+    const Stamped<Membership>* change_;
     NodeId peer_;
-    Period period_;                 // in which the cause lies
-    Period absence_;                // from then until the peer is back
-    Event lost_;                    // this node's kLost event; empty if it has been displaced
-    std::vector<Event> witnesses_;  // those of other nodes
-    const Event* account_;          // the peer's kLost event about this node
+    Period period_;         // in which the cause lies
+    Period absence_;        // from then until the peer is back
+    Stamped<Lost> lost_{};  // this node's Lost event; empty if it has been displaced
+    std::vector<Stamped<Lost>> witnesses_;  // those of other nodes
+    const Stamped<Lost>* account_;          // the peer's Lost event about this node
 };
 
-Finding explain_arrival(const Timeline& timeline, const Event& change, NodeId peer) {
+// Adds what kept the peer and this node apart in the period, if it is of this kind.
+template <typename K>
+void add_obstacle(const Timeline& timeline, NodeId peer, const Period& apart, Finding& finding) {
+    const auto* event = timeline.last<K>({timeline.self(), peer, apart});
+    event = event != nullptr ? event : timeline.last<K>({timeline.self(), timeline.self(), apart});
+    if (event != nullptr) {
+        finding.evidence.emplace_back(*event);
+    }
+}
+
+Finding explain_arrival(const Timeline& timeline, const Stamped<Membership>& change, NodeId peer) {
     const NodeId self = timeline.self();
-    const Event* own_start = timeline.last({Kind::kStarted, self, kNoNode, {0, change.time}});
-    const Event* departure = timeline.departure(peer, change.id + 1);
+    const auto* own_start = timeline.last<Started>({self, kNoNode, {0, change.time}});
+    const auto* departure = timeline.departure(peer, change.id + 1);
     const bool met =
         departure != nullptr && (own_start == nullptr || own_start->id < departure->id);
     Period apart{0, change.time};
@@ -273,25 +284,20 @@ Finding explain_arrival(const Timeline& timeline, const Event& change, NodeId pe
     Period lately = period_of(change);
     lately.from = std::max(apart.from, lately.from - kJoinsWithin);
     Finding finding{Cause::kReconnected, {peer}, {}, {}, met ? "" : "first"};
-    if (const Event* start = timeline.last({Kind::kStarted, peer, kNoNode, lately})) {
+    if (const auto* start = timeline.last<Started>({peer, kNoNode, lately})) {
         finding = {Cause::kStarted, {peer}, {}, {*start}};
     } else if (!met && own_start != nullptr && own_start->time >= lately.from) {
         finding = {Cause::kStarted, {self}, {}, {*own_start}};
     }
-    // What kept them apart meanwhile.
-    for (const Kind kind : {Kind::kKey, Kind::kStaleConfig, Kind::kDuplicateId}) {
-        const Event* event = timeline.last({kind, self, peer, apart});
-        event = event != nullptr ? event : timeline.last({kind, self, self, apart});
-        if (event != nullptr) {
-            finding.evidence.push_back(*event);
-        }
-    }
+    add_obstacle<Key>(timeline, peer, apart, finding);
+    add_obstacle<StaleConfig>(timeline, peer, apart, finding);
+    add_obstacle<DuplicateId>(timeline, peer, apart, finding);
     return finding;
 }
 
 // A new ring of the same members.
-Finding explain_renewal(const Timeline& timeline, const Event& change) {
-    if (change.what == "requested") {
+Finding explain_renewal(const Timeline& timeline, const Stamped<Membership>& change) {
+    if (change.trigger == Trigger::kRequested) {
         return {Cause::kRequested};
     }
     const Period period = period_of(change);
@@ -300,8 +306,7 @@ Finding explain_renewal(const Timeline& timeline, const Event& change) {
             return *fault;
         }
     }
-    if (const auto twin =
-            finding_if(timeline.last({Kind::kDuplicateId, kNoNode, kNoNode, period}))) {
+    if (const auto twin = finding_if(timeline.last<DuplicateId>({kNoNode, kNoNode, period}))) {
         return *twin;
     }
     if (const auto quarantine = own_quarantine(timeline, period)) {
@@ -314,26 +319,27 @@ Finding explain_renewal(const Timeline& timeline, const Event& change) {
 }
 
 bool is_change(const Event& event) {
-    return event.kind == Kind::kMembership || event.kind == Kind::kStopped ||
-           (event.kind == Kind::kQuorum && event.text.empty());
+    const auto* quorum = event.as<Quorum>();
+    return event.is<Membership, Stopped>() || (quorum != nullptr && quorum->ring.empty());
 }
 
-Change explain_quorum(const Event& event, std::span<const Event* const> before) {
-    const bool gained = event.what == "yes";
-    const bool first_ring = before.size() >= 2 && before[before.size() - 2]->kind == Kind::kStarted;
+Change explain_quorum(const Stamped<Quorum>& event, std::span<const Event* const> before) {
+    const bool gained = event.quorate == Quorate::kYes;
+    const bool first_ring = before.size() >= 2 && before[before.size() - 2]->is<Started>();
     const Finding why{.cause = Cause::kVotesChanged,
                       .variant = gained && first_ring ? "start" : ""};
     return {event, gained, {why}};
 }
 
-Change explain_membership(const Timeline& timeline, const Event& event, const Event* previous) {
+Change explain_membership(const Timeline& timeline, const Stamped<Membership>& event,
+                          const Event* previous) {
     Change change{event, std::nullopt, {}};
-    for (const Event* quorum : timeline.all({Kind::kQuorum, timeline.self()})) {
-        change.quorate = quorum->text == event.text ? quorum->what == "yes" : change.quorate;
+    for (const auto* quorum : timeline.all<Quorum>({timeline.self()})) {
+        change.quorate =
+            quorum->ring == event.ring ? quorum->quorate == Quorate::kYes : change.quorate;
     }
-    const bool first = previous != nullptr && previous->kind == Kind::kStarted;
-    if (first) {
-        change.findings.push_back(finding_of(*previous));
+    if (const auto* start = previous == nullptr ? nullptr : previous->as<Started>()) {
+        change.findings.push_back(finding_of(*start));
     }
     for (const NodeId peer : event.left) {
         merge(change.findings, explain_departure(timeline, event, peer));
@@ -349,7 +355,8 @@ Change explain_membership(const Timeline& timeline, const Event& event, const Ev
 
 }  // namespace
 
-Finding explain_departure(const Timeline& timeline, const Event& change, NodeId peer) {
+Finding explain_departure(const Timeline& timeline, const Stamped<Membership>& change,
+                          NodeId peer) {
     return Departure(timeline, change, peer).explain();
 }
 
@@ -359,7 +366,7 @@ std::vector<Change> explain_changes(const Records& records, std::size_t count) {
     std::size_t remaining = 0;
     for (const Event& event : records.events) {
         const bool change = is_change(event);
-        if (event.node == records.self && (change || event.kind == Kind::kStarted)) {
+        if (event.stamp().node == records.self && (change || event.is<Started>())) {
             own.push_back(&event);
             remaining += change ? 1 : 0;
         }
@@ -368,15 +375,15 @@ std::vector<Change> explain_changes(const Records& records, std::size_t count) {
     std::vector<Change> changes;
     for (std::size_t i = 0; i < own.size(); ++i) {
         const Event& event = *own[i];
-        if (event.kind == Kind::kStarted || remaining-- > count) {
+        if (event.is<Started>() || remaining-- > count) {
             continue;
         }
-        if (event.kind == Kind::kMembership) {
-            changes.push_back(explain_membership(timeline, event, i == 0 ? nullptr : own[i - 1]));
-        } else if (event.kind == Kind::kStopped) {
-            changes.push_back({event, false, {finding_of(event)}});
-        } else {
-            changes.push_back(explain_quorum(event, std::span(own).first(i)));
+        if (const auto* ring = event.as<Membership>()) {
+            changes.push_back(explain_membership(timeline, *ring, i == 0 ? nullptr : own[i - 1]));
+        } else if (const auto* stop = event.as<Stopped>()) {
+            changes.push_back({event, false, {finding_of(*stop)}});
+        } else if (const auto* quorum = event.as<Quorum>()) {
+            changes.push_back(explain_quorum(*quorum, std::span(own).first(i)));
         }
     }
     return changes;

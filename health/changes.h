@@ -14,7 +14,7 @@
 namespace health {
 
 struct Change {
-    Event event;                  // an own kMembership, kStopped, or kQuorum without a ring
+    Event event;                  // an own Membership, Stopped, or Quorum without a ring
     std::optional<bool> quorate;  // after it; empty if the next change came first
     std::vector<Finding> findings;
 };
@@ -23,6 +23,7 @@ struct Change {
 [[nodiscard]] std::vector<Change> explain_changes(const Records& records, std::size_t count);
 
 // Why `peer` is among those that left in the membership `change`.
-[[nodiscard]] Finding explain_departure(const Timeline& timeline, const Event& change, NodeId peer);
+[[nodiscard]] Finding explain_departure(const Timeline& timeline, const Stamped<Membership>& change,
+                                        NodeId peer);
 
 }  // namespace health

@@ -11,40 +11,79 @@ namespace {
 
 constexpr std::size_t kWordMax = 64;
 
-// In the order of Kind.
+// In the order of EventKinds.
 constexpr auto kKindNames = std::to_array<std::string_view>(
     {"started", "stopped",      "membership",   "quorum",   "lost",      "paused",
      "disk",    "interface",    "path",         "relay",    "withdrawn", "contact_lost",
      "key",     "duplicate_id", "stale_config", "firewall", "killed",    "margin",
      "offload", "invariant",    "peer"});
-static_assert(kKindNames.size() == static_cast<std::size_t>(Kind::kPeer) + 1);
+static_assert(kKindNames.size() == EventKinds::kCount);
 
-// Calls `visit` with the name and the member of each optional field.
-template <typename AnyEvent, typename Visit>
-void for_each_field(AnyEvent& event, const Visit& visit) {
-    visit("peer", event.peer);
-    visit("via", event.via);
-    visit("what", event.what);
-    visit("text", event.text);
-    visit("in", event.in);
-    visit("out", event.out);
-    visit("network", event.network);
-    visit("duration", event.duration);
-    visit("heard", event.heard);
-    visit("echoed", event.echoed);
-    visit("fresh", event.fresh);
-    visit("count", event.count);
-    visit("version", event.version);
-    visit("newer", event.newer);
-    visit("loss_in", event.loss_in);
-    visit("loss_out", event.loss_out);
-    visit("mtu_in", event.mtu_in);
-    visit("mtu_out", event.mtu_out);
-    visit("latency_us", event.latency_us);
-    visit("members", event.members);
-    visit("joined", event.joined);
-    visit("left", event.left);
-    visit("failed", event.failed);
+struct LineField {
+    std::string_view name;
+    std::variant<NodeId*, Number*, std::string*, Nodes*> value;
+};
+using Layout = std::vector<LineField>;
+
+// The fields of each kind, with the names and in the order that its line has.
+Layout layout(Started& e) {
+    return {{"what", &e.previous_end.text}, {"text", &e.boot_id}, {"duration", &e.uptime}};
+}
+Layout layout(Stopped& e) { return {{"peer", &e.peer}, {"what", &e.reason.text}}; }
+Layout layout(Membership& e) {
+    return {{"what", &e.trigger.text}, {"text", &e.ring},     {"duration", &e.cause_within},
+            {"members", &e.members},   {"joined", &e.joined}, {"left", &e.left},
+            {"failed", &e.failed}};
+}
+Layout layout(Quorum& e) { return {{"what", &e.quorate.text}, {"text", &e.ring}}; }
+Layout layout(Lost& e) {
+    return {{"peer", &e.peer},   {"via", &e.via},         {"what", &e.reason.text},
+            {"in", &e.in.text},  {"network", &e.network}, {"duration", &e.gathering},
+            {"heard", &e.heard}, {"echoed", &e.echoed},   {"fresh", &e.fresh}};
+}
+Layout layout(Paused& e) { return {{"what", &e.length.text}, {"duration", &e.duration}}; }
+Layout layout(Disk& e) {
+    return {{"what", &e.file.text}, {"text", &e.progress.text}, {"duration", &e.duration}};
+}
+Layout layout(Interface& e) {
+    return {{"what", &e.state.text}, {"text", &e.lost_address}, {"network", &e.network}};
+}
+Layout layout(Path& e) {
+    return {{"peer", &e.peer},         {"what", &e.state.text},
+            {"in", &e.in.text},        {"out", &e.out.text},
+            {"network", &e.network},   {"loss_in", &e.loss_in},
+            {"loss_out", &e.loss_out}, {"mtu_in", &e.mtu_in},
+            {"mtu_out", &e.mtu_out},   {"latency_us", &e.latency_us}};
+}
+Layout layout(Relay& e) { return {{"peer", &e.peer}, {"via", &e.via}, {"what", &e.reason.text}}; }
+Layout layout(Withdrawn& e) { return {{"peer", &e.peer}, {"what", &e.reason.text}}; }
+Layout layout(ContactLost& e) { return {{"count", &e.in_contact}}; }
+Layout layout(Key& e) {
+    return {{"peer", &e.peer}, {"what", &e.fault.text}, {"text", &e.encryption.text}};
+}
+Layout layout(DuplicateId& e) {
+    return {{"peer", &e.peer}, {"what", &e.sign.text}, {"text", &e.address}};
+}
+Layout layout(StaleConfig& e) {
+    return {{"peer", &e.peer},      {"via", &e.other},       {"what", &e.mismatch.text},
+            {"text", &e.hint.text}, {"version", &e.version}, {"newer", &e.other_version}};
+}
+Layout layout(Firewall& /*e*/) { return {}; }
+Layout layout(Killed& e) { return {{"peer", &e.peer}, {"via", &e.by}}; }
+Layout layout(Margin& e) {
+    return {{"peer", &e.peer}, {"what", &e.gauge.text}, {"duration", &e.longest},
+            {"heard", &e.ago}, {"fresh", &e.limit},     {"count", &e.lost_votes}};
+}
+Layout layout(Offload& /*e*/) { return {}; }
+Layout layout(Invariant& /*e*/) { return {}; }
+Layout layout(Peer& e) {
+    return {{"peer", &e.peer},     {"via", &e.via},         {"what", &e.withdrawal.text},
+            {"in", &e.in.text},    {"network", &e.network}, {"heard", &e.heard},
+            {"echoed", &e.echoed}, {"fresh", &e.fresh}};
+}
+
+Layout layout_of(Event& event) {
+    return std::visit([](auto& typed) { return layout(typed); }, event.typed);
 }
 
 bool fits_word(char c) {
@@ -117,37 +156,81 @@ bool parse_into(std::string_view text, Nodes& nodes) {
 }
 
 std::optional<Event> decode_line(std::string_view line) {
-    Event event;
     const auto* const kind = std::ranges::find(kKindNames, take_until(line, ' '));
-    bool valid = kind != kKindNames.end() && parse_into(take_until(line, ' '), event.node) &&
-                 parse_into(take_until(line, ' '), event.id) &&
-                 parse_into(take_until(line, ' '), event.time);
+    if (kind == kKindNames.end()) {
+        return std::nullopt;
+    }
+    Event event;
+    event.typed = EventKinds::one_of_each()[static_cast<std::size_t>(kind - kKindNames.begin())];
+    const Layout fields = layout_of(event);
+    bool valid = parse_into(take_until(line, ' '), event.stamp().node) &&
+                 parse_into(take_until(line, ' '), event.stamp().id) &&
+                 parse_into(take_until(line, ' '), event.stamp().time);
     while (valid && !line.empty()) {
         std::string_view value = take_until(line, ' ');
         const std::string_view key = take_until(value, '=');
-        for_each_field(event, [&](std::string_view name, auto& field) {
-            valid = valid && (name != key || parse_into(value, field));
-        });
+        const auto field = std::ranges::find(fields, key, &LineField::name);
+        valid = field == fields.end() ||
+                std::visit([value](auto* into) { return parse_into(value, *into); }, field->value);
     }
-    event.kind = static_cast<Kind>(kind - kKindNames.begin());
     return valid ? std::optional(std::move(event)) : std::nullopt;
 }
 
 }  // namespace
 
+std::string_view word_of(Withdrawal withdrawal) {
+    if (withdrawal == Withdrawal::kNone) {
+        return "none";
+    }
+    if (withdrawal == Withdrawal::kQuarantined) {
+        return "held";
+    }
+    return withdrawal == Withdrawal::kFlapping ? "flapping" : "unresponsive";
+}
+
+const Stamp& Event::stamp() const {
+    return *std::visit([](const Stamp& event) { return &event; }, typed);
+}
+
+Stamp& Event::stamp() {
+    return *std::visit([](Stamp& event) { return &event; }, typed);
+}
+
+NodeId Event::peer() const {
+    return std::visit([](const auto& event) { return peer_of(event); }, typed);
+}
+
+Number Event::network() const {
+    const auto network_of = [](const auto& event) -> Number {
+        if constexpr (requires { event.network; }) {
+            return event.network;
+        }
+        return std::nullopt;
+    };
+    return std::visit(network_of, typed);
+}
+
+bool Event::operator==(const Event& other) const {
+    return stamp().id == other.stamp().id && peer() == other.peer() &&
+           encode(*this) == encode(other);
+}
+
 std::string_view to_string(Kind kind) { return kKindNames[static_cast<std::size_t>(kind)]; }
 
-std::string encode(const Event& event) {
-    std::string line(to_string(event.kind));
+std::string encode(Event event) {
+    const Stamp& stamp = event.stamp();
+    std::string line(to_string(event.kind()));
     for (const std::string& word :
-         {written(event.node), written(Number(event.id)), written(Number(event.time))}) {
+         {written(stamp.node), written(Number(stamp.id)), written(Number(stamp.time))}) {
         line.append(1, ' ').append(word);
     }
-    for_each_field(event, [&line](std::string_view name, const auto& field) {
-        if (const std::string value = written(field); !value.empty()) {
-            line.append(1, ' ').append(name).append(1, '=').append(value);
+    for (const LineField& field : layout_of(event)) {
+        const std::string value =
+            std::visit([](auto* from) { return written(*from); }, field.value);
+        if (!value.empty()) {
+            line.append(1, ' ').append(field.name).append(1, '=').append(value);
         }
-    });
+    }
     return line + '\n';
 }
 
@@ -169,24 +252,19 @@ std::vector<Event> decode(std::string_view lines) {
     return events;
 }
 
-bool hears(const Event& event) {
-    return event.heard && event.fresh && *event.heard <= *event.fresh;
+bool hears(const Contact& contact) {
+    return contact.heard && contact.fresh && *contact.heard <= *contact.fresh;
 }
 
 // Heavy loss in both directions starves the echoes too. The recorder marks that in `in`.
-bool one_way(const Event& event) {
-    return hears(event) && event.in != "lossy" && event.echoed &&
-           *event.echoed > *event.heard + *event.fresh;
+bool one_way(const Contact& contact) {
+    return hears(contact) && contact.in != Fault::kLossy && contact.echoed &&
+           *contact.echoed > *contact.heard + *contact.fresh;
 }
 
-Event relay_of(const Event& peer) {
-    const char* what = one_way(peer) ? "one_way" : "lossy";
-    return {.kind = Kind::kRelay,
-            .node = peer.node,
-            .time = peer.time,
-            .peer = peer.peer,
-            .via = peer.via,
-            .what = hears(peer) ? what : "cut"};
+Relay relay_of(const Contact& contact) {
+    const RelayReason if_heard = one_way(contact) ? RelayReason::kOneWay : RelayReason::kLossy;
+    return {contact.peer, contact.via, hears(contact) ? if_heard : RelayReason::kCut};
 }
 
 bool contains(const Nodes& nodes, NodeId node) { return std::ranges::binary_search(nodes, node); }

@@ -23,10 +23,7 @@ constexpr std::chrono::milliseconds kAfterSync{100};
 constexpr Millis kSkewMin = 1000;
 
 // Every node sees the other kinds by itself.
-bool is_shared(Kind kind) {
-    return kind != Kind::kMembership && kind != Kind::kQuorum && kind != Kind::kPath &&
-           kind != Kind::kKilled && kind != Kind::kMargin && kind != Kind::kPeer;
-}
+bool is_shared(Kind kind) { return !is<Membership, Quorum, Path, Killed, Margin, Peer>(kind); }
 
 }  // namespace
 
@@ -63,7 +60,7 @@ void Exchange::queue_events() {
             break;
         }
         bool wanted = is_new && is_shared(entry->kind);
-        if (entry->kind == Kind::kLost) {
+        if (is<Lost>(entry->kind)) {
             wanted = std::erase(joined_, entry->peer) != 0 || wanted;
         } else if (is_shared(entry->kind) && repeats > 0) {
             --repeats;
@@ -107,7 +104,7 @@ void Exchange::on_message(NodeId sender, std::uint16_t function, const totem::Fr
     std::vector<Event> events = decode(totem::group::as_text(message.bytes().subspan(kLinesAt)));
     if (sender == journal_->self()) {
         for (const Event& event : events) {
-            pending_.erase(event.id);
+            pending_.erase(event.stamp().id);
         }
         in_flight_ = false;
         if (settled_ && !events.empty()) {
@@ -120,8 +117,8 @@ void Exchange::on_message(NodeId sender, std::uint16_t function, const totem::Fr
     const Millis skew =
         journal_->wall(out.now()) - static_cast<Millis>(std::min<std::uint64_t>(clock, kNumberMax));
     for (Event& event : events) {
-        if (event.node == sender && is_shared(event.kind)) {
-            event.time += std::abs(skew) < kSkewMin ? 0 : skew;
+        if (event.stamp().node == sender && is_shared(event.kind())) {
+            event.stamp().time += std::abs(skew) < kSkewMin ? 0 : skew;
             journal_->add(event);
         }
     }

@@ -62,7 +62,7 @@ class FileCheck {
     // Members that have fallen silent. The ring delivers nothing until they are excluded.
     [[nodiscard]] Findings silent_members() const {
         Findings silent;
-        for (const Event* peer : Timeline(facts_->present).all({Kind::kPeer})) {
+        for (const auto* peer : Timeline(facts_->present).all<Peer>({})) {
             if (peer->heard && !hears(*peer) && peer->via == kNoNode &&
                 contains(facts_->members(), peer->peer)) {
                 merge(silent, {Cause::kSilent, {peer->peer}, {}, {*peer}});

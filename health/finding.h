@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,10 +58,23 @@ struct Raised {
 // Adds a finding, or merges it into one with the same wording and the same nodes on one side.
 void merge(std::vector<Finding>& findings, const Finding& finding);
 
-// What one event shows by itself: kKey, kDuplicateId, kStaleConfig, kPaused, kDisk, kInterface,
-// kWithdrawn, kKilled, kStarted or kStopped.
-[[nodiscard]] Finding finding_of(const Event& event);
-// The faults that a kPath event shows, leaving out the silence of the whole peer.
-[[nodiscard]] std::vector<Finding> path_findings(const Event& path);
+// What one event shows by itself.
+[[nodiscard]] Finding finding_of(const Stamped<Started>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Stopped>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Paused>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Disk>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Interface>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Withdrawn>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Key>& event);
+[[nodiscard]] Finding finding_of(const Stamped<DuplicateId>& event);
+[[nodiscard]] Finding finding_of(const Stamped<StaleConfig>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Firewall>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Killed>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Offload>& event);
+[[nodiscard]] Finding finding_of(const Stamped<Invariant>& event);
+// The same for any event; empty if it is of none of those kinds.
+[[nodiscard]] std::optional<Finding> shown_by(const Event& event);
+// The faults that a Path event shows, leaving out the silence of the whole peer.
+[[nodiscard]] std::vector<Finding> path_findings(const Stamped<Path>& path);
 
 }  // namespace health

@@ -73,10 +73,11 @@ void check_content(const Facts& facts, Findings& found) {
 
 // A diverted route may be intended, so it counts only while the path is not known to work.
 bool is_faulty(const Facts& facts, const RouteFacts& route) {
-    const auto works = [&route](const Event* path) {
-        return path->network == route.network && (path->what == "up" || path->what == "degraded");
+    const auto works = [&route](const Path* path) {
+        return path->network == route.network &&
+               (path->state == PathState::kUp || path->state == PathState::kDegraded);
     };
-    const auto paths = Timeline(facts.present).all({Kind::kPath, facts.self, route.peer});
+    const auto paths = Timeline(facts.present).all<Path>({facts.self, route.peer});
     return route.diverted ? std::ranges::none_of(paths, works) : !route.fault.empty();
 }
 

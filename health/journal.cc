@@ -28,7 +28,7 @@ std::optional<Records> decode_records(std::string_view text) {
         return std::nullopt;
     }
     Records records{NodeId{self}, decode(text.substr(end + 1))};
-    std::ranges::sort(records.events, {}, &Event::id);
+    std::ranges::sort(records.events, {}, [](const Event& event) { return event.stamp().id; });
     return records;
 }
 
@@ -42,22 +42,22 @@ Millis Journal::wall(Instant at) const { return wall_ + to_millis(at - now_); }
 // Ids follow the clock, so that they also grow after the file has been lost.
 void Journal::record(Event event) {
     constexpr std::int64_t kIdsPerMillisecond = 1000;
-    event.node = self_;
-    event.time = wall_;
-    event.id = std::max(wall_ * kIdsPerMillisecond, own().empty() ? 1 : own().back().id + 1);
+    const std::int64_t next = own().empty() ? 1 : own().back().id + 1;
+    event.stamp() = {self_, std::max(wall_ * kIdsPerMillisecond, next), wall_};
     add(event);
 }
 
 void Journal::add(const Event& event) {
-    if (!held_.emplace(event.node, event.id).second) {
+    const Stamp& stamp = event.stamp();
+    if (!held_.emplace(stamp.node, stamp.id).second) {
         return;
     }
-    Queue& queue = event.node == self_ ? own_ : others_;
-    queue.entries.push_back({event.kind, event.node, event.peer, event.id, encode(event)});
+    Queue& queue = stamp.node == self_ ? own_ : others_;
+    queue.entries.push_back({event.kind(), stamp.node, event.peer(), stamp.id, encode(event)});
     queue.bytes += queue.entries.back().line.size();
     while (queue.bytes > kBytesMax) {
         const Entry& oldest = queue.entries.front();
-        if (oldest.node == self_ && oldest.kind == Kind::kStarted) {
+        if (oldest.node == self_ && is<Started>(oldest.kind)) {
             displaced_start_ = oldest.line;
         }
         queue.bytes -= oldest.line.size();

@@ -18,10 +18,10 @@ constexpr Millis kMarginPresent = 10'000;
 constexpr Millis kAroundChange = 10'000;
 
 Millis now_of(const Facts& facts) {
-    return facts.present.events.empty() ? 0 : facts.present.events.front().time;
+    return facts.present.events.empty() ? 0 : facts.present.events.front().stamp().time;
 }
 
-Period around(const Event& event) {
+Period around(const Stamp& event) {
     return {event.time - kAroundChange, event.time + kAroundChange};
 }
 
@@ -33,65 +33,69 @@ Finding repeated(Finding finding, std::int64_t count, Millis ago) {
 }
 
 // The node's recent long pauses; empty if they are too few to count.
-std::vector<const Event*> repeated_pauses(const Facts& facts, NodeId node) {
+std::vector<const Stamped<Paused>*> repeated_pauses(const Facts& facts, NodeId node) {
     auto pauses = Timeline(facts.records)
-                      .all({Kind::kPaused, node, kNoNode, {now_of(facts) - kRecent}, "long"});
-    return std::ssize(pauses) < Repeats::kLeast ? std::vector<const Event*>{} : pauses;
+                      .all<Paused>({node, kNoNode, {now_of(facts) - kRecent}},
+                                   having(&Paused::length, Pause::kLong));
+    return std::ssize(pauses) < Repeats::kLeast ? std::vector<const Stamped<Paused>*>{} : pauses;
 }
 
 // A node that does not run answers late, whatever the network does.
-bool follows_from_pause(const Facts& facts, const Event& round_trip) {
-    const Millis slow_at = round_trip.time - round_trip.heard.value_or(0);
+bool follows_from_pause(const Facts& facts, const Stamped<Margin>& round_trip) {
+    const Millis slow_at = round_trip.time - round_trip.ago.value_or(0);
     const Period before{slow_at - kMarginPresent, slow_at};
     return std::ranges::any_of(Nodes{facts.self, round_trip.peer}, [&](NodeId node) {
-        return Timeline(facts.records).first({Kind::kPaused, node, kNoNode, before}) != nullptr;
+        return Timeline(facts.records).first<Paused>({node, kNoNode, before}) != nullptr;
     });
 }
 
 // Whether every path to the peer loses frames, or the best one is slow.
 bool has_poor_contact(const Facts& facts, NodeId peer) {
     const Timeline present(facts.present);
-    const auto paths = present.all({Kind::kPath, facts.self, peer});
-    const auto is_lossy = [](const Event* path) { return has(path_findings(*path), Cause::kLoss); };
-    const Event* margin = present.first({Kind::kMargin, facts.self, peer});
-    return (margin != nullptr && margin->heard.value_or(kNumberMax) < kMarginPresent) ||
+    const auto paths = present.all<Path>({facts.self, peer});
+    const auto is_lossy = [](const Stamped<Path>* path) {
+        return has(path_findings(*path), Cause::kLoss);
+    };
+    const auto* margin = present.first<Margin>({facts.self, peer});
+    return (margin != nullptr && margin->ago.value_or(kNumberMax) < kMarginPresent) ||
            (std::ranges::any_of(paths, is_lossy) &&
-            std::ranges::all_of(
-                paths, [&](const Event* path) { return is_lossy(path) || path->what == "down"; }));
+            std::ranges::all_of(paths, [&](const Stamped<Path>* path) {
+                return is_lossy(path) || path->state == PathState::kDown;
+            }));
 }
 
-void check_measured(const Facts& facts, const Event& margin, Findings& found) {
+void check_measured(const Facts& facts, const Stamped<Margin>& margin, Findings& found) {
     Finding finding{
         .cause = Cause::kSlowRotation,
         .nodes = {facts.self},
-        .readings = {{facts.self, margin.duration.value_or(0), margin.fresh.value_or(0)}},
-        .past = margin.heard >= kMarginPresent};
-    if (margin.what == "gap") {
+        .readings = {{facts.self, margin.longest.value_or(0), margin.limit.value_or(0)}},
+        .past = margin.ago >= kMarginPresent};
+    if (margin.gauge == Gauge::kGap) {
         finding.cause = Cause::kLongGap;
-    } else if (margin.what == "round_trip") {
+    } else if (margin.gauge == Gauge::kRoundTrip) {
         if (follows_from_pause(facts, margin)) {
             return;
         }
         finding.cause = Cause::kSlowRoundTrip;
         finding.others = std::exchange(finding.nodes, {margin.peer});
         finding.readings.front().node = margin.peer;
-    } else if (margin.what == "missed" || margin.what == "resent") {
+    } else if (margin.gauge == Gauge::kMissed || margin.gauge == Gauge::kResent) {
         if (std::ranges::any_of(found, [](const Finding& other) {
                 return other.cause == Cause::kLoss && other.variant.empty();
             })) {
             return;
         }
         finding.cause = Cause::kRetransmits;
-        finding.variant = margin.what;
-    } else if (margin.what == "device") {
+        finding.variant = margin.gauge.text;
+    } else if (margin.gauge == Gauge::kDevice) {
         finding =
             repeated({.cause = Cause::kDeviceNoVote, .nodes = {facts.self}, .variant = "repeated"},
-                     margin.count.value_or(0), margin.heard.value_or(0));
-    } else if (margin.what != "rotation") {
+                     margin.lost_votes.value_or(0), margin.ago.value_or(0));
+    } else if (margin.gauge != Gauge::kRotation) {
         return;  // of a newer totemd
     }
     // A gap that lasts is listed under its cause.
-    if (margin.heard && (finding.cause != Cause::kLongGap || facts.votes.quorate)) {
+    if (margin.ago && (finding.cause != Cause::kLongGap || facts.votes.quorate)) {
         merge(found, finding);
     }
 }
@@ -109,14 +113,14 @@ void note_exclusion(std::map<NodeId, std::vector<Millis>>& times, NodeId node, M
 }
 
 // Whether the peer lost every other node too, when this node lost it.
-bool was_alone_too(const Timeline& timeline, const Event& change, NodeId peer) {
+bool was_alone_too(const Timeline& timeline, const Stamped<Membership>& change, NodeId peer) {
     return change.left.size() > 1 && std::ranges::all_of(change.left, [&](NodeId other) {
                return other == peer ||
-                      timeline.first({Kind::kLost, peer, other, around(change)}) != nullptr;
+                      timeline.first<Lost>({peer, other, around(change)}) != nullptr;
            });
 }
 
-void note_exclusions(const Timeline& timeline, const Event& change,
+void note_exclusions(const Timeline& timeline, const Stamped<Membership>& change,
                      std::map<NodeId, std::vector<Millis>>& times) {
     for (const NodeId peer : change.left) {
         const Finding why = explain_departure(timeline, change, peer);
@@ -134,16 +138,15 @@ void note_exclusions(const Timeline& timeline, const Event& change,
 // A node that keeps falling silent loses quorum each time, although it is no longer excluded.
 void note_lapses(const Facts& facts, std::map<NodeId, std::vector<Millis>>& times) {
     const Timeline timeline(facts.records);
-    const auto changes_members = [](const Event* change) {
+    const auto changes_members = [](const Stamped<Membership>* change) {
         return !change->left.empty() || !change->joined.empty();
     };
-    for (const Event* lapse :
-         timeline.all({Kind::kContactLost, kNoNode, kNoNode, {now_of(facts) - kRecent}})) {
+    for (const auto* lapse :
+         timeline.all<ContactLost>({kNoNode, kNoNode, {now_of(facts) - kRecent}})) {
         const Period period = around(*lapse);
-        const Event* before =
-            timeline.last({Kind::kMembership, facts.self, kNoNode, {0, lapse->time}});
+        const auto* before = timeline.last<Membership>({facts.self, kNoNode, {0, lapse->time}});
         if ((before == nullptr || contains(before->members, lapse->node)) &&
-            std::ranges::none_of(timeline.all({Kind::kMembership, facts.self, kNoNode, period}),
+            std::ranges::none_of(timeline.all<Membership>({facts.self, kNoNode, period}),
                                  changes_members)) {
             std::vector<Millis>& list = times[lapse->node];
             list.insert(std::ranges::upper_bound(list, lapse->time), lapse->time);
@@ -177,9 +180,9 @@ void check_pauses(const Facts& facts, NodeId node, Findings& found) {
 }
 
 // The paths of a node that leaves or joins do not all change at the same moment.
-bool peer_left_or_joined(const Timeline& timeline, const Event& path) {
-    return std::ranges::any_of(timeline.all({Kind::kMembership, path.node, kNoNode, around(path)}),
-                               [&path](const Event* change) {
+bool peer_left_or_joined(const Timeline& timeline, const Stamped<Path>& path) {
+    return std::ranges::any_of(timeline.all<Membership>({path.node, kNoNode, around(path)}),
+                               [&path](const Stamped<Membership>* change) {
                                    return contains(change->left, path.peer) ||
                                           contains(change->joined, path.peer);
                                });
@@ -189,11 +192,10 @@ void check_path_failures(const Facts& facts, NodeId peer, Findings& found) {
     const Timeline timeline(facts.records);
     std::map<Number, bool> was_down;  // by network, as is the next
     std::map<Number, std::vector<Millis>> failures;
-    for (const Event* path :
-         timeline.all({Kind::kPath, facts.self, peer, {now_of(facts) - kRecent}})) {
-        const bool down = path->what == "down";
+    for (const auto* path : timeline.all<Path>({facts.self, peer, {now_of(facts) - kRecent}})) {
+        const bool down = path->state == PathState::kDown;
         const bool fails = !std::exchange(was_down[path->network], down) && down;
-        if (fails && path->in != "not_configured" && !peer_left_or_joined(timeline, *path)) {
+        if (fails && path->in != Fault::kNotConfigured && !peer_left_or_joined(timeline, *path)) {
             failures[path->network].push_back(path->time);
         }
     }
@@ -226,8 +228,8 @@ std::map<NodeId, std::vector<Millis>> recent_exclusions(const Facts& facts) {
     const Millis now = now_of(facts);
     const Timeline timeline(facts.records);
     std::map<NodeId, std::vector<Millis>> times;
-    for (const Event* change :
-         timeline.all({Kind::kMembership, facts.self, kNoNode, {now - kRecent, now}})) {
+    for (const auto* change :
+         timeline.all<Membership>({facts.self, kNoNode, {now - kRecent, now}})) {
         note_exclusions(timeline, *change, times);
     }
     note_lapses(facts, times);
@@ -235,7 +237,7 @@ std::map<NodeId, std::vector<Millis>> recent_exclusions(const Facts& facts) {
 }
 
 void check_margins(const Facts& facts, Findings& found) {
-    for (const Event* margin : Timeline(facts.present).all({Kind::kMargin})) {
+    for (const auto* margin : Timeline(facts.present).all<Margin>({})) {
         check_measured(facts, *margin, found);
     }
     for (const ReplicaFacts& replica : facts.replicas) {

@@ -53,29 +53,28 @@ void Margins::on_tick(const Sample& sample, const std::vector<totem::link::PathS
 
 std::vector<Event> Margins::events() const {
     std::vector<Event> events;
-    const auto add = [&](const char* what, const Peak& peak, Duration limit, Duration near) {
+    const auto add = [&](Gauge gauge, const Peak& peak, Duration limit, Duration near,
+                         NodeId peer = kNoNode) {
         const auto ago = peak.reached(last_.now, near);
-        events.push_back({.kind = Kind::kMargin,
-                          .what = what,
-                          .duration = to_millis(peak.highest(last_.now)),
-                          .heard = ago ? Number(to_millis(*ago)) : Number(),
-                          .fresh = to_millis(limit)});
+        events.emplace_back(Margin{.peer = peer,
+                                   .gauge = gauge,
+                                   .longest = to_millis(peak.highest(last_.now)),
+                                   .ago = ago ? Number(to_millis(*ago)) : Number(),
+                                   .limit = to_millis(limit)});
     };
-    add("gap", gap_, kResetAfter, kNearReset);
-    add("rotation", rotation_, last_.detection, last_.detection / 2);
+    add(Gauge::kGap, gap_, kResetAfter, kNearReset);
+    add(Gauge::kRotation, rotation_, last_.detection, last_.detection / 2);
     constexpr std::chrono::seconds kKeepsHappening{15};
-    add("missed", missed_.length, {}, kKeepsHappening);
-    add("resent", resent_.length, {}, kKeepsHappening);
+    add(Gauge::kMissed, missed_.length, {}, kKeepsHappening);
+    add(Gauge::kResent, resent_.length, {}, kKeepsHappening);
     const auto slow = std::max<Duration>(last_.detection / 20, kSlowRoundTripMin);
     for (const auto& [peer, peak] : round_trips_) {
-        add("round_trip", peak, last_.detection, slow);
-        events.back().peer = peer;
+        add(Gauge::kRoundTrip, peak, last_.detection, slow, peer);
     }
     if (const auto count = device_losses_.count(last_.now); count >= Repeats::kLeast) {
-        events.push_back({.kind = Kind::kMargin,
-                          .what = "device",
-                          .heard = to_millis(last_.now - device_losses_.last()),
-                          .count = count});
+        events.emplace_back(Margin{.gauge = Gauge::kDevice,
+                                   .ago = to_millis(last_.now - device_losses_.last()),
+                                   .lost_votes = count});
     }
     return events;
 }

@@ -36,8 +36,7 @@ class Margins {
     // Twice a second or more often.
     void on_tick(const Sample& sample, const std::vector<totem::link::PathStatus>& paths);
 
-    // As kMargin events. One with what = device has the count of lost votes, and the last one's
-    // age.
+    // Of the kind Margin.
     [[nodiscard]] std::vector<Event> events() const;
 
   private:

@@ -23,7 +23,7 @@ class Problems {
         : past_(records),
           present_(situation.present),
           situation_(&situation),
-          now_(present_.events().empty() ? 0 : present_.events().front().time) {}
+          now_(present_.events().empty() ? 0 : present_.events().front().stamp().time) {}
 
     [[nodiscard]] std::vector<Finding> find() {
         add_own_faults();
@@ -33,7 +33,8 @@ class Problems {
         add_conditions();
         add_relays();
         add_paths();
-        add_recent();
+        add_recent<Paused>();
+        add_recent<Disk>();
         return std::move(findings_);
     }
 
@@ -41,66 +42,79 @@ class Problems {
     [[nodiscard]] NodeId self() const { return present_.self(); }
     [[nodiscard]] bool is_member(NodeId node) const { return contains(situation_->members, node); }
 
+    [[nodiscard]] bool is_harmless(const Event& event) const {
+        if (const auto* withdrawn = event.as<Withdrawn>()) {
+            return withdrawn->reason == Withdrawal::kNone;
+        }
+        if (const auto* interface = event.as<Interface>()) {
+            return interface->state == InterfaceState::kUp;
+        }
+        const auto* stale = event.as<StaleConfig>();
+        return event.is<Paused>() || (stale != nullptr && is_member(stale->other));
+    }
+
     // Each of these can keep this node apart from all others.
     void add_own_faults() {
-        const auto interfaces = present_.all({Kind::kInterface});
-        const bool offline = std::ranges::all_of(
-            interfaces, [](const Event* interface) { return interface->what == "down"; });
+        const auto interfaces = present_.all<Interface>({});
+        const bool offline = std::ranges::all_of(interfaces, [](const Interface* interface) {
+            return interface->state == InterfaceState::kDown;
+        });
         for (const Event& event : present_.events()) {
-            const bool about_self = event.peer == self() || event.peer == kNoNode;
-            const bool fault = event.what != "none" && event.what != "up";
-            if (!about_self || !fault || event.kind == Kind::kPaused ||
-                event.kind == Kind::kMargin ||
-                (event.kind == Kind::kStaleConfig && is_member(event.via))) {
+            const bool about_self = event.peer() == self() || event.peer() == kNoNode;
+            const auto fault = about_self && !is_harmless(event) ? shown_by(event) : std::nullopt;
+            if (!fault) {
                 continue;
             }
-            merge(findings_, finding_of(event));
-            const bool survivable =
-                event.kind == Kind::kDisk || event.kind == Kind::kFirewall ||
-                event.kind == Kind::kOffload || event.kind == Kind::kInvariant ||
-                (event.kind == Kind::kInterface && !offline) || situation_->members.size() > 1;
+            merge(findings_, *fault);
+            const bool survivable = event.is<Disk, Firewall, Offload, Invariant>() ||
+                                    (event.is<Interface>() && !offline) ||
+                                    situation_->members.size() > 1;
             own_fault_ = own_fault_ || !survivable;
         }
     }
 
     void add_missing(NodeId node) {
-        for (const Kind kind : {Kind::kKey, Kind::kStaleConfig}) {
-            const Event* event = present_.first({kind, self(), node});
-            if (event != nullptr && event->what != "apart") {
-                merge(findings_, finding_of(*event));
-                return;
-            }
+        if (const auto* key = present_.first<Key>({self(), node})) {
+            merge(findings_, finding_of(*key));
+            return;
         }
-        const Event* peer = present_.first({Kind::kPeer, self(), node});
+        const auto* stale = present_.first<StaleConfig>({self(), node});
+        if (stale != nullptr && stale->mismatch != Mismatch::kApart) {
+            merge(findings_, finding_of(*stale));
+            return;
+        }
+        const auto* peer = present_.first<Peer>({self(), node});
         const bool alive = peer != nullptr && hears(*peer);
         if (own_fault_) {
             return;
         }
-        if (const Event* apart = present_.first({Kind::kStaleConfig, self(), node, {}, "apart"})) {
-            const Cause cause = apart->text == "keeper" ? Cause::kKeeperWaits : Cause::kRivalConfig;
-            merge(findings_, {cause, {node}, {self()}, {*apart}, "apart"});
+        if (stale != nullptr) {
+            const Cause cause =
+                stale->hint == ConfigHint::kKeeper ? Cause::kKeeperWaits : Cause::kRivalConfig;
+            merge(findings_, {cause, {node}, {self()}, {*stale}, "apart"});
             return;
         }
-        if (peer != nullptr && peer->what == "held") {
+        if (peer != nullptr && peer->withdrawal == Withdrawal::kQuarantined) {
             merge(findings_, {Cause::kFlapping, {node}, {}, {*peer}, "held"});
             return;
         }
         Finding finding = alive ? heard(*peer) : not_heard(node);
         if (peer != nullptr && finding.cause != Cause::kCleanStop) {
-            finding.evidence.push_back(*peer);
+            finding.evidence.emplace_back(*peer);
         }
         merge(findings_, finding);
     }
 
-    [[nodiscard]] Finding heard(const Event& peer) const {
+    [[nodiscard]] Finding heard(const Stamped<Peer>& peer) const {
         if (one_way(peer)) {
             return {Cause::kOneWay, {self()}, {peer.peer}};
         }
-        if (peer.what != "none" || peer.in == "lossy") {
-            return {peer.what == "flapping" ? Cause::kFlapping : Cause::kLoss, {peer.peer}};
+        if (peer.withdrawal != Withdrawal::kNone || peer.in == Fault::kLossy) {
+            return {peer.withdrawal == Withdrawal::kFlapping ? Cause::kFlapping : Cause::kLoss,
+                    {peer.peer}};
         }
         // The last heartbeat of a node that has just left is still recent.
-        const Event* departure = past_.departure(peer.peer, kNumberMax);
+        const auto* departure = past_.departure(peer.peer, kNumberMax);
         const bool gone = departure != nullptr && peer.time - *peer.heard <= departure->time;
         Finding last = not_heard(peer.peer);
         return gone && last.cause == Cause::kCleanStop ? last
@@ -108,13 +122,13 @@ class Problems {
     }
 
     [[nodiscard]] Finding not_heard(NodeId node) const {
-        const Event* ring = past_.last({Kind::kMembership, self()});
+        const auto* ring = past_.last<Membership>({self()});
         if (ring != nullptr && contains(ring->failed, node) &&
             now_ - ring->time < kJoinAttemptsEvery) {
             return {Cause::kNotReceiving, {node}};
         }
-        const Event* departure = past_.departure(node, kNumberMax);
-        const Event* start = past_.last({Kind::kStarted, self()});
+        const auto* departure = past_.departure(node, kNumberMax);
+        const auto* start = past_.last<Started>({self()});
         if (departure == nullptr || (start != nullptr && start->id > departure->id)) {
             return {Cause::kSilent, {node}};
         }
@@ -123,8 +137,7 @@ class Problems {
                            finding.cause == Cause::kStaleConfig ||
                            finding.cause == Cause::kNotReceiving ||
                            (finding.cause == Cause::kIsolated && situation_->members.size() == 1);
-        std::erase_if(finding.evidence,
-                      [](const Event& event) { return event.kind == Kind::kLost; });
+        std::erase_if(finding.evidence, [](const Event& event) { return event.is<Lost>(); });
         return lasts ? finding : Finding{Cause::kSilent, {node}};
     }
 
@@ -132,16 +145,18 @@ class Problems {
     // member with a rival file.
     void add_conditions() {
         for (const Event& event : present_.events()) {
-            if (event.kind == Kind::kDuplicateId ||
-                (event.kind == Kind::kStaleConfig && !event.what.empty() &&
-                 event.what != "apart")) {
-                merge(findings_, finding_of(event));
+            const auto* stale = event.as<StaleConfig>();
+            if (const auto* twin = event.as<DuplicateId>()) {
+                merge(findings_, finding_of(*twin));
+            } else if (stale != nullptr && stale->mismatch != Mismatch::kOutdated &&
+                       stale->mismatch != Mismatch::kApart) {
+                merge(findings_, finding_of(*stale));
             }
         }
     }
 
     // By observer and peer.
-    using Relays = std::map<std::pair<NodeId, NodeId>, Event>;
+    using Relays = std::map<std::pair<NodeId, NodeId>, Stamped<Relay>>;
 
     static void forget(NodeId observer, Relays& relays) {
         std::erase_if(relays, [observer](const auto& old) { return old.first.first == observer; });
@@ -151,34 +166,37 @@ class Problems {
     void add_relays() {
         Relays relays;
         for (const Event& event : past_.events()) {
-            if (event.kind == Kind::kRelay && event.node != self()) {
-                relays[{event.node, event.peer}] = event;
-            } else if (event.kind == Kind::kStarted) {
-                forget(event.node, relays);
+            if (const auto* relay = event.as<Relay>(); relay != nullptr && relay->node != self()) {
+                relays[{relay->node, relay->peer}] = *relay;
+            } else if (event.is<Started>()) {
+                forget(event.stamp().node, relays);
             }
         }
-        for (const Event* peer : present_.all({Kind::kPeer})) {
-            relays[{self(), peer->peer}] = relay_of(*peer);
+        for (const auto* peer : present_.all<Peer>({})) {
+            relays[{self(), peer->peer}] = {{peer->node, 0, peer->time}, relay_of(*peer)};
         }
         std::erase_if(relays, [this](const auto& entry) {
-            const Event& relay = entry.second;
+            const Stamped<Relay>& relay = entry.second;
             return relay.via == kNoNode || !is_member(relay.node) || !is_member(relay.peer);
         });
         for (const auto& [pair, relay] : relays) {
             const auto reverse = relays.find({relay.peer, relay.node});
-            const std::string back = reverse == relays.end() ? "" : reverse->second.what;
-            if (relay.what == "one_way") {
+            const auto back =
+                reverse == relays.end() ? Word<RelayReason>() : reverse->second.reason;
+            if (relay.reason == RelayReason::kOneWay) {
                 merge(findings_, {Cause::kOneWay, {relay.node}, {relay.peer}, {relay}});
-            } else if (back != "one_way" && (back.empty() || relay.node < relay.peer)) {
-                const Cause cause = relay.what == "cut" ? Cause::kNetworkCut : Cause::kLoss;
+            } else if (back != RelayReason::kOneWay &&
+                       (back.text.empty() || relay.node < relay.peer)) {
+                const Cause cause =
+                    relay.reason == RelayReason::kCut ? Cause::kNetworkCut : Cause::kLoss;
                 merge(findings_, {cause, {relay.node}, {relay.peer}, {relay}});
             }
         }
     }
 
     void add_paths() {
-        for (const Event* path : present_.all({Kind::kPath})) {
-            const Event* peer = present_.first({Kind::kPeer, self(), path->peer});
+        for (const auto* path : present_.all<Path>({})) {
+            const auto* peer = present_.first<Peer>({self(), path->peer});
             const bool reachable = is_member(path->peer) || (peer != nullptr && hears(*peer));
             // Without an echo, the peer's reports about the path are out of date.
             if (!reachable || (peer != nullptr && one_way(*peer))) {
@@ -188,12 +206,13 @@ class Problems {
         }
     }
 
-    void add_path(const Event& path) {
+    void add_path(const Stamped<Path>& path) {
         const bool other_works =
-            present_.first({Kind::kPath, self(), path.peer, {}, "up"}) != nullptr;
+            present_.first<Path>({self(), path.peer}, having(&Path::state, PathState::kUp)) !=
+            nullptr;
         // A lost address has a finding of its own, and is no matter of cables.
-        if (std::ranges::any_of(present_.all({Kind::kInterface}), [&path](const Event* interface) {
-                return interface->network == path.network && !interface->text.empty();
+        if (std::ranges::any_of(present_.all<Interface>({}), [&path](const Interface* interface) {
+                return interface->network == path.network && !interface->lost_address.empty();
             })) {
             return;
         }
@@ -216,10 +235,10 @@ class Problems {
     }
 
     // An MTU does not come and go. A switch that drops bursts makes it seem so.
-    [[nodiscard]] bool mtu_has_recovered(const Event& path) const {
+    [[nodiscard]] bool mtu_has_recovered(const Stamped<Path>& path) const {
         constexpr Millis kLately = 120'000;
         bool small = false;
-        for (const Event* earlier : past_.all({Kind::kPath, self(), path.peer, {now_ - kLately}})) {
+        for (const auto* earlier : past_.all<Path>({self(), path.peer, {now_ - kLately}})) {
             const bool limited = earlier->mtu_in || earlier->mtu_out;
             if (earlier->network == path.network && std::exchange(small, limited) && !limited) {
                 return true;
@@ -230,27 +249,27 @@ class Problems {
 
     // This node's waiting writes are in its present state. Another node reports the end only of a
     // write of its ring id, and not if it was restarted meanwhile.
-    [[nodiscard]] bool still_waits(const Event& write) const {
-        const Event* start = past_.last({Kind::kStarted, write.node});
-        return write.text == "waiting" && write.what == "ring_id" && write.node != self() &&
-               (start == nullptr || start->id < write.id);
+    [[nodiscard]] bool still_waits(const Stamped<Disk>& write) const {
+        const auto* start = past_.last<Started>({write.node});
+        return write.progress == Progress::kWaiting && write.file == StateFile::kRingId &&
+               write.node != self() && (start == nullptr || start->id < write.id);
     }
+    [[nodiscard]] bool still_waits(const Paused& /*over*/) const { return false; }
 
-    // The last pause and the last slow write of each node.
+    // The last pause or the last slow write of each node.
+    template <typename K>
     void add_recent() {
-        for (const Kind kind : {Kind::kPaused, Kind::kDisk}) {
-            std::map<NodeId, const Event*> latest;
-            for (const Event* event : past_.all({kind, kNoNode, kNoNode, {now_ - kRecent}})) {
-                latest[event->node] = event;
-            }
-            if (kind == Kind::kDisk && present_.first({kind}) != nullptr) {
-                latest.erase(self());
-            }
-            for (const auto& [node, event] : latest) {
-                Finding finding = finding_of(*event);
-                finding.past = !still_waits(*event);
-                merge(findings_, finding);
-            }
+        std::map<NodeId, const Stamped<K>*> latest;
+        for (const auto* event : past_.all<K>({kNoNode, kNoNode, {now_ - kRecent}})) {
+            latest[event->node] = event;
+        }
+        if (std::is_same_v<K, Disk> && present_.first<Disk>({}) != nullptr) {
+            latest.erase(self());
+        }
+        for (const auto& [node, event] : latest) {
+            Finding finding = finding_of(*event);
+            finding.past = !still_waits(*event);
+            merge(findings_, finding);
         }
     }
 
@@ -269,14 +288,14 @@ std::vector<Finding> explain_problems(const Records& records, const Situation& s
 }
 
 std::vector<Finding> explain_downtime(const Records& records, std::string_view boot_id) {
-    const std::string end = how_it_ended(records, boot_id);
-    if (end == "stop") {
-        return {finding_of(*Timeline(records).last({Kind::kStopped, records.self}))};
+    const RunEnd end = how_it_ended(records, boot_id);
+    if (end == RunEnd::kStop) {
+        return {finding_of(*Timeline(records).last<Stopped>({records.self}))};
     }
-    if (end == "unknown") {
+    if (end == RunEnd::kUnknown) {
         return {};
     }
-    return {{end == "crash" ? Cause::kCrash : Cause::kPowerOff, {records.self}}};
+    return {{end == RunEnd::kCrash ? Cause::kCrash : Cause::kPowerOff, {records.self}}};
 }
 
 }  // namespace health

@@ -18,7 +18,7 @@ constexpr std::size_t kConditionsMax = 256;
 // with another configuration asks every 2 s at least.
 Duration lifetime(Kind kind) {
     using std::chrono::seconds;
-    return kind == Kind::kKey || kind == Kind::kDuplicateId ? seconds(75) : seconds(5);
+    return is<Key, DuplicateId>(kind) ? seconds(75) : seconds(5);
 }
 
 std::string hexadecimal(std::uint64_t number) {
@@ -31,35 +31,43 @@ std::string ring_name(const totem::RingId& ring) {
     return hexadecimal(raw(ring.representative)) + '.' + hexadecimal(ring.seq);
 }
 
-std::string withdrawal_name(totem::link::Withdrawal withdrawal) {
-    if (withdrawal == totem::link::Withdrawal::kNone) {
-        return "none";
+// What tells two conditions of one kind and peer apart.
+std::string variety_of(const Event& condition) {
+    if (const auto* key = condition.as<Key>()) {
+        return key->fault.text;
     }
-    if (withdrawal == totem::link::Withdrawal::kQuarantined) {
-        return "held";
+    if (const auto* twin = condition.as<DuplicateId>()) {
+        return twin->sign.text;
     }
-    return withdrawal == totem::link::Withdrawal::kFlapping ? "flapping" : "unresponsive";
+    const auto* stale = condition.as<StaleConfig>();
+    return stale == nullptr ? "" : stale->mismatch.text;
 }
 
-std::string gather_name(totem::GatherReason reason) {
+Interface interface_event(totem::LinkId link, bool up) {
+    return {.state = up ? InterfaceState::kUp : InterfaceState::kDown,
+            .network = static_cast<std::int64_t>(link)};
+}
+
+Trigger trigger_of(totem::GatherReason reason) {
     if (reason == totem::GatherReason::kForced) {
-        return "requested";
+        return Trigger::kRequested;
     }
-    return reason == totem::GatherReason::kTokenLostOperational ? "token_lost" : "other";
+    return reason == totem::GatherReason::kTokenLostOperational ? Trigger::kTokenLost
+                                                                : Trigger::kOther;
 }
 
-std::string failure_name(totem::FailCause cause) {
+LossReason loss_reason(totem::FailCause cause) {
     switch (cause) {
         case totem::FailCause::kLeaves:
-            return "left";
+            return LossReason::kLeft;
         case totem::FailCause::kWithdrawn:
-            return "withdrawn";
+            return LossReason::kWithdrawn;
         case totem::FailCause::kCannotReceive:
-            return "cannot_receive";
+            return LossReason::kCannotReceive;
         case totem::FailCause::kNoConsensus:
-            return "no_consensus";
+            return LossReason::kNoConsensus;
         default:
-            return "silent";
+            return LossReason::kSilent;
     }
 }
 
@@ -69,18 +77,17 @@ bool loses_much(const totem::link::DirectionStatus& direction) {
            (direction.loss_percent >= 20 && direction.loss_percent < 100);
 }
 
-Event path_event(const totem::link::PathStatus& path) {
+Path path_event(const totem::link::PathStatus& path) {
     const auto unless_zero = [](std::uint32_t mtu) { return mtu == 0 ? Number() : Number(mtu); };
-    Event event{.kind = Kind::kPath,
-                .peer = path.peer,
-                .what = std::string(to_string(path.state)),
-                .in = std::string(to_string(path.in.fault)),
-                .out = std::string(to_string(path.out.fault)),
-                .network = static_cast<std::int64_t>(path.link),
-                .loss_in = path.in.loss_percent,
-                .loss_out = path.out.loss_percent,
-                .mtu_in = unless_zero(path.in.mtu),
-                .mtu_out = unless_zero(path.out.mtu)};
+    Path event{.peer = path.peer,
+               .state = path.state,
+               .in = path.in.fault,
+               .out = path.out.fault,
+               .network = static_cast<std::int64_t>(path.link),
+               .loss_in = path.in.loss_percent,
+               .loss_out = path.out.loss_percent,
+               .mtu_in = unless_zero(path.in.mtu),
+               .mtu_out = unless_zero(path.out.mtu)};
     if (path.round_trip) {
         event.latency_us = *path.round_trip / std::chrono::microseconds(1);
     }
@@ -89,16 +96,19 @@ Event path_event(const totem::link::PathStatus& path) {
 
 }  // namespace
 
-std::string how_it_ended(const Records& records, std::string_view boot_id) {
+RunEnd how_it_ended(const Records& records, std::string_view boot_id) {
     for (auto event = records.events.rbegin(); event != records.events.rend(); ++event) {
-        if (event->node == records.self && event->kind == Kind::kStopped) {
-            return "stop";
+        if (event->stamp().node != records.self) {
+            continue;
         }
-        if (event->node == records.self && event->kind == Kind::kStarted && !boot_id.empty()) {
-            return event->text == boot_id ? "crash" : "reset";
+        if (event->is<Stopped>()) {
+            return RunEnd::kStop;
+        }
+        if (const auto* start = event->as<Started>(); start != nullptr && !boot_id.empty()) {
+            return start->boot_id == boot_id ? RunEnd::kCrash : RunEnd::kReset;
         }
     }
-    return "unknown";
+    return RunEnd::kUnknown;
 }
 
 Duration Recorder::tick_interval() const {
@@ -106,14 +116,14 @@ Duration Recorder::tick_interval() const {
     return std::clamp<Duration>(timers_.base_token / 5, milliseconds(50), milliseconds(500));
 }
 
-void Recorder::on_start(const Event& started) {
+void Recorder::on_start(const Started& started) {
     started_ = ticked_ = journal_->now();
     journal_->record(started);
 }
 
-void Recorder::set_stop_reason(std::string_view reason, NodeId by) {
-    if (stopped_.what.empty()) {
-        stopped_.what = reason;
+void Recorder::set_stop_reason(StopReason reason, NodeId by) {
+    if (stopped_.reason.text.empty()) {
+        stopped_.reason = reason;
         stopped_.peer = by;
     }
 }
@@ -142,11 +152,10 @@ void Recorder::on_trace(const totem::Trace& trace) {
     } else if (trace.kind == totem::TraceKind::kWithdrawn) {
         const auto reason = static_cast<totem::link::Withdrawal>(trace.a);
         kept_out_ = trace.peer == journal_->self() ? reason : kept_out_;
-        journal_->record(
-            {.kind = Kind::kWithdrawn, .peer = trace.peer, .what = withdrawal_name(reason)});
+        journal_->record(Withdrawn{.peer = trace.peer, .reason = reason});
     } else if (trace.kind == totem::TraceKind::kContactLost) {
         quorate_.reset();
-        journal_->record({.kind = Kind::kContactLost, .count = static_cast<std::int64_t>(trace.a)});
+        journal_->record(ContactLost{.in_contact = static_cast<std::int64_t>(trace.a)});
     }
 }
 
@@ -164,24 +173,22 @@ void Recorder::on_notice(const Notice& notice, const Observation& seen) {
     } else if (notice.kind == Notice::Kind::kSyncCompleted) {
         record_quorum(seen.quorate, ring_name(notice.ring));
     } else if (notice.kind == Notice::Kind::kKilledByNode && !notice.others.empty()) {
-        journal_->record(
-            {.kind = Kind::kKilled, .peer = notice.others.front(), .via = notice.node});
+        journal_->record(Killed{.peer = notice.others.front(), .by = notice.node});
     } else if (notice.kind == Notice::Kind::kKilledByNode) {
-        set_stop_reason("killed", notice.node);
+        set_stop_reason(StopReason::kKilled, notice.node);
     } else if (notice.kind == Notice::Kind::kNodeShutDown && notice.node == journal_->self()) {
-        set_stop_reason("request");
+        set_stop_reason(StopReason::kRequest);
     } else if (notice.kind == Notice::Kind::kConfigVersionTooOld) {
-        set_stop_reason("stale_config");
+        set_stop_reason(StopReason::kStaleConfig);
     }
 }
 
 void Recorder::on_membership(const Notice& notice, const Observation& seen) {
     gathering_ =
         gathering_.value_or(Gathering{journal_->now(), totem::GatherReason::kJoinOperational});
-    Event change{.kind = Kind::kMembership,
-                 .what = gather_name(gathering_->reason),
-                 .text = ring_name(notice.ring),
-                 .duration = age(gathering_->since) + to_millis(timers_.token * 5 / 4)};
+    Membership change{.trigger = trigger_of(gathering_->reason),
+                      .ring = ring_name(notice.ring),
+                      .cause_within = age(gathering_->since) + to_millis(timers_.token * 5 / 4)};
     for (const NodeId node : notice.others) {
         record_lost(node, seen);
         insert(change.left, node);
@@ -203,7 +210,9 @@ void Recorder::on_membership(const Notice& notice, const Observation& seen) {
     }
     std::erase_if(conditions_, [&change](const auto& entry) {
         const Event& event = entry.second.event;
-        return contains(change.joined, event.peer) || contains(change.joined, event.via);
+        const auto* stale = event.as<StaleConfig>();
+        return contains(change.joined, event.peer()) ||
+               (stale != nullptr && contains(change.joined, stale->other));
     });
     journal_->record(std::move(change));
     gathering_.reset();
@@ -212,31 +221,30 @@ void Recorder::on_membership(const Notice& notice, const Observation& seen) {
 }
 
 void Recorder::record_lost(NodeId peer, const Observation& seen) {
-    Event lost = peer_event(peer, seen);
+    const Peer last = peer_event(peer, seen);
+    Lost lost{static_cast<const Contact&>(last)};
     const auto failed = gathering_->failed.find(peer);
     if (contains(leaving_, peer)) {
-        lost.what = "left";
-    } else if (lost.what != "none") {
-        lost.what = "withdrawn";
+        lost.reason = LossReason::kLeft;
+    } else if (last.withdrawal != Withdrawal::kNone) {
+        lost.reason = LossReason::kWithdrawn;
     } else {
-        lost.what = failed == gathering_->failed.end() ? "silent" : failure_name(failed->second);
+        lost.reason =
+            failed == gathering_->failed.end() ? LossReason::kSilent : loss_reason(failed->second);
     }
-    lost.kind = Kind::kLost;
-    lost.duration = age(gathering_->since);
+    lost.gathering = age(gathering_->since);
     journal_->record(std::move(lost));
 }
 
-Event Recorder::peer_event(NodeId peer, const Observation& seen) const {
+Peer Recorder::peer_event(NodeId peer, const Observation& seen) const {
     const Duration heartbeat = std::min<Duration>(timers_.token / 10, std::chrono::seconds(1));
-    Event event{.kind = Kind::kPeer,
-                .peer = peer,
-                .what = "none",
-                .fresh = to_millis(std::max(timers_.base_token / 2, 2 * heartbeat))};
+    const Millis fresh = to_millis(std::max(timers_.base_token / 2, 2 * heartbeat));
+    Peer event{{.peer = peer, .fresh = fresh}, Withdrawal::kNone};
     for (const totem::link::PathStatus& path : seen.paths) {
         if (path.peer == peer && path.heard_at &&
             age(*path.heard_at) < event.heard.value_or(kNumberMax)) {
             event.heard = age(*path.heard_at);
-            event.in = loses_much(path.in) ? "lossy" : "";
+            event.in = loses_much(path.in) ? Fault::kLossy : Word<Fault>();
             event.network = static_cast<std::int64_t>(path.link);
         }
     }
@@ -245,7 +253,7 @@ Event Recorder::peer_event(NodeId peer, const Observation& seen) const {
     if (contact != peers.end() && contact->capable) {
         event.echoed = age(contact->echoed_at.value_or(started_));
         event.via = contact->via;
-        event.what = withdrawal_name(contact->withdrawal);
+        event.withdrawal = contact->withdrawal;
     }
     if (const auto join = joins_.find(peer); !event.heard && join != joins_.end()) {
         event.heard = age(join->second);
@@ -255,7 +263,7 @@ Event Recorder::peer_event(NodeId peer, const Observation& seen) const {
 
 void Recorder::record_quorum(bool quorate, const std::string& ring) {
     quorate_ = quorate;
-    journal_->record({.kind = Kind::kQuorum, .what = quorate ? "yes" : "no", .text = ring});
+    journal_->record(Quorum{.quorate = quorate ? Quorate::kYes : Quorate::kNo, .ring = ring});
 }
 
 // The silence of a whole node is recorded as kLost, and first contact is no news.
@@ -269,21 +277,20 @@ void Recorder::on_path_change(const totem::link::PathChange& change) {
 
 void Recorder::on_interface(totem::LinkId link, bool up) {
     if (std::exchange(interfaces_.try_emplace(link, true).first->second, up) != up) {
-        journal_->record({.kind = Kind::kInterface,
-                          .what = up ? "up" : "down",
-                          .network = static_cast<std::int64_t>(link)});
+        journal_->record(interface_event(link, up));
     }
 }
 
-void Recorder::end_conditions(Kind kind, std::string_view what) {
+void Recorder::end_conditions(Mismatch mismatch) {
     std::erase_if(conditions_, [&](const auto& entry) {
-        return entry.second.event.kind == kind && entry.second.event.what == what;
+        const auto* stale = entry.second.event.template as<StaleConfig>();
+        return stale != nullptr && stale->mismatch == mismatch;
     });
 }
 
 void Recorder::on_condition(Event event) {
     const Instant now = journal_->now();
-    const ConditionKey key{event.kind, event.peer, event.what};
+    const ConditionKey key{event.kind(), event.peer(), variety_of(event)};
     if (!conditions_.contains(key) && conditions_.size() >= kConditionsMax) {
         return;
     }
@@ -297,10 +304,10 @@ void Recorder::on_condition(Event event) {
 }
 
 // Recording a slow write of the records causes the next one, so those count as one condition.
-void Recorder::on_write(const std::string& file, std::optional<Instant> since) {
-    const auto report = [&](const Write& write, const char* state) {
-        Event event{.kind = Kind::kDisk, .what = file, .text = state, .duration = age(write.since)};
-        if (file == "records") {
+void Recorder::on_write(StateFile file, std::optional<Instant> since) {
+    const auto report = [&](const Write& write, Progress progress) {
+        Disk event{.file = file, .progress = progress, .duration = age(write.since)};
+        if (file == StateFile::kRecords) {
             on_condition(std::move(event));
         } else {
             journal_->record(std::move(event));
@@ -308,14 +315,14 @@ void Recorder::on_write(const std::string& file, std::optional<Instant> since) {
     };
     if (const auto old = writes_.find(file); old != writes_.end() && since != old->second.since) {
         if (old->second.slow) {
-            report(old->second, "done");
+            report(old->second, Progress::kDone);
         }
         writes_.erase(old);
     }
     if (since) {
         Write& write = writes_.try_emplace(file, Write{*since}).first->second;
         if (journal_->now() - *since >= kSlowWrite && !std::exchange(write.slow, true)) {
-            report(write, "waiting");
+            report(write, Progress::kWaiting);
         }
     }
 }
@@ -323,10 +330,10 @@ void Recorder::on_write(const std::string& file, std::optional<Instant> since) {
 void Recorder::on_tick(const Observation& seen) {
     const Instant now = journal_->now();
     const Duration late = now - std::exchange(ticked_, now) - tick_interval();
-    Event pause{.kind = Kind::kPaused, .what = "short", .duration = to_millis(late)};
+    Paused pause{.length = Pause::kShort, .duration = to_millis(late)};
     // The pause was up to one tick longer, and one of 0.8 token timeouts excludes nobody.
     if (late >= timers_.base_token * 3 / 5) {
-        pause.what = "long";
+        pause.length = Pause::kLong;
         journal_->record(std::move(pause));
     } else if (late >= timers_.base_token / 4) {
         on_condition(std::move(pause));
@@ -345,14 +352,14 @@ void Recorder::on_tick(const Observation& seen) {
 void Recorder::record_relays(const Observation& seen) {
     for (const totem::link::ContactStatus& contact : seen.contacts.peers) {
         const bool relayed = contact.via != kNoNode && contains(members_, contact.peer);
-        const Event current = relayed ? relay_of(peer_event(contact.peer, seen)) : Event{};
-        Relay& relay = relays_[contact.peer];
+        const Relay current = relayed ? relay_of(peer_event(contact.peer, seen)) : Relay{};
+        RelayState& relay = relays_[contact.peer];
         if (std::exchange(relay.current, current) != current) {
             relay.since = journal_->now();
         }
         if (journal_->now() - relay.since >= timers_.base_token &&
             std::exchange(relay.recorded, current) != current) {
-            journal_->record(relayed ? current : Event{.kind = Kind::kRelay, .peer = contact.peer});
+            journal_->record(relayed ? current : Relay{.peer = contact.peer});
         }
     }
 }
@@ -360,13 +367,11 @@ void Recorder::record_relays(const Observation& seen) {
 std::vector<Event> Recorder::present(const Observation& seen) const {
     std::vector<Event> events;
     const auto add = [&](Event event, Instant at) {
-        event.node = journal_->self();
-        event.time = journal_->wall(at);
+        event.stamp() = {.node = journal_->self(), .time = journal_->wall(at)};
         events.push_back(std::move(event));
     };
     const Instant now = journal_->now();
-    add({.kind = Kind::kWithdrawn, .peer = journal_->self(), .what = withdrawal_name(kept_out_)},
-        now);
+    add(Withdrawn{.peer = journal_->self(), .reason = kept_out_}, now);
     Nodes peers;
     for (const totem::link::PathStatus& path : seen.paths) {
         insert(peers, path.peer);
@@ -376,23 +381,17 @@ std::vector<Event> Recorder::present(const Observation& seen) const {
         add(peer_event(peer, seen), now);
     }
     for (const auto& [link, up] : interfaces_) {
-        add({.kind = Kind::kInterface,
-             .what = up ? "up" : "down",
-             .network = static_cast<std::int64_t>(link)},
-            now);
+        add(interface_event(link, up), now);
     }
     for (const auto& [file, write] : writes_) {
         if (write.slow) {
-            add({.kind = Kind::kDisk,
-                 .what = file,
-                 .text = "waiting",
-                 .duration = age(write.since)},
+            add(Disk{.file = file, .progress = Progress::kWaiting, .duration = age(write.since)},
                 now);
         }
     }
     for (const auto& [key, condition] : conditions_) {
-        const Kind kind = condition.event.kind;
-        if (kind != Kind::kDisk && now - condition.reported < lifetime(kind)) {
+        const Kind kind = condition.event.kind();
+        if (!is<Disk>(kind) && now - condition.reported < lifetime(kind)) {
             add(condition.event, condition.reported);
         }
     }

@@ -26,8 +26,8 @@ struct Observation {
     bool quorate = false;
 };
 
-// How the last run in `records` ended, if it does not run now: unknown, stop, crash or reset.
-[[nodiscard]] std::string how_it_ended(const Records& records, std::string_view boot_id);
+// How the last run in `records` ended, if it does not run now.
+[[nodiscard]] RunEnd how_it_ended(const Records& records, std::string_view boot_id);
 
 class Recorder {
   public:
@@ -47,10 +47,9 @@ class Recorder {
     // on_tick() is due this often, and takes a late call for a pause of the process.
     [[nodiscard]] Duration tick_interval() const;
 
-    // `started` is a kStarted event.
-    void on_start(const Event& started);
-    // The first reason that is given holds. See Kind::kStopped.
-    void set_stop_reason(std::string_view reason, NodeId by = kNoNode);
+    void on_start(const Started& started);
+    // The first reason that is given holds.
+    void set_stop_reason(StopReason reason, NodeId by = kNoNode);
     void on_stop();
 
     void on_trace(const totem::Trace& trace);
@@ -58,19 +57,19 @@ class Recorder {
     void on_notice(const totem::group::Notice& notice, const Observation& seen);
     void on_path_change(const totem::link::PathChange& change);
     void on_interface(totem::LinkId link, bool up);
-    // A condition that the host reports again and again while it lasts: kKey, kDuplicateId or
-    // kStaleConfig.
+    // A condition that the host reports again and again while it lasts: Key, DuplicateId,
+    // StaleConfig or Firewall.
     void on_condition(Event event);
-    // The host knows that such conditions have ended.
-    void end_conditions(Kind kind, std::string_view what);
-    // When the write of `file` (see Kind::kDisk) that is under way began; empty if none is.
-    void on_write(const std::string& file, std::optional<Instant> since);
+    // The host knows that such conditions of the kind StaleConfig have ended.
+    void end_conditions(Mismatch mismatch);
+    // When the write of `file` that is under way began; empty if none is.
+    void on_write(StateFile file, std::optional<Instant> since);
     void on_tick(const Observation& seen);
 
     // How many messages this node has asked to have sent again.
     [[nodiscard]] std::uint64_t missed() const { return missed_; }
 
-    // The present state: kPeer and kPath events, and the conditions that still last. Each
+    // The present state: Peer and Path events, and the conditions that still last. Each
     // condition has the time of its last report.
     [[nodiscard]] std::vector<Event> present(const Observation& seen) const;
 
@@ -89,10 +88,10 @@ class Recorder {
         Instant since;
         bool slow = false;
     };
-    struct Relay {
-        Event current;  // empty: none
+    struct RelayState {
+        Relay current;  // empty: none
         Instant since{};
-        Event recorded;
+        Relay recorded;
     };
     using ConditionKey = std::tuple<Kind, NodeId, std::string>;
 
@@ -100,14 +99,14 @@ class Recorder {
     void record_lost(NodeId peer, const Observation& seen);
     void record_quorum(bool quorate, const std::string& ring);
     void record_relays(const Observation& seen);
-    [[nodiscard]] Event peer_event(NodeId peer, const Observation& seen) const;
+    [[nodiscard]] Peer peer_event(NodeId peer, const Observation& seen) const;
     [[nodiscard]] Millis age(Instant at) const { return to_millis(journal_->now() - at); }
 
     Journal* journal_;
     Timers timers_;
     Instant started_{};
     Instant ticked_{};
-    Event stopped_{.kind = Kind::kStopped};
+    Stopped stopped_;
     std::uint64_t missed_ = 0;
     Nodes members_;
     Nodes leaving_;                       // have announced it since the last membership
@@ -116,8 +115,8 @@ class Recorder {
     std::optional<bool> quorate_;         // as last recorded; empty while the ring changes
     totem::link::Withdrawal kept_out_{};  // why the others keep this node out of their ring
     std::map<ConditionKey, Condition> conditions_;
-    std::map<std::string, Write> writes_;
-    std::map<NodeId, Relay> relays_;
+    std::map<StateFile, Write> writes_;
+    std::map<NodeId, RelayState> relays_;
     std::map<totem::LinkId, bool> interfaces_;
 };
 

@@ -183,10 +183,10 @@ void check_failures(const Facts& facts, std::vector<Finding>& warnings) {
 
 void check_networks(const Facts& facts, std::vector<Finding>& warnings) {
     for (const NodeId peer : facts.members()) {
-        auto paths = Timeline(facts.present).all({Kind::kPath, facts.self, peer});
+        auto paths = Timeline(facts.present).all<Path>({facts.self, peer});
         const std::size_t networks = paths.size();
-        std::erase_if(paths, [](const Event* path) {
-            return path->what != "up" && path->what != "degraded";
+        std::erase_if(paths, [](const Path* path) {
+            return path->state != PathState::kUp && path->state != PathState::kDegraded;
         });
         if (networks > 1 && paths.size() == 1) {
             merge(warnings, {.cause = Cause::kLastNetwork,
@@ -200,17 +200,17 @@ void check_networks(const Facts& facts, std::vector<Finding>& warnings) {
 // With another member that reaches both ends, frames would take that way.
 bool is_only_relay(const Facts& facts, NodeId node) {
     const auto found = explain_problems(facts.records, {facts.members(), {}, facts.present});
-    std::vector<Event> events;
-    for (const Finding& finding : found) {
-        events.insert(events.end(), finding.evidence.begin(), finding.evidence.end());
-    }
-    std::erase_if(events, [](const Event& event) { return event.kind != Kind::kRelay; });
     Nodes cut;
-    for (const Event& relay : events) {
-        insert(cut, relay.node);
-        insert(cut, relay.peer);
+    bool relays = false;
+    for (const Finding& finding : found) {
+        for (const Event& event : finding.evidence) {
+            if (const auto* relay = event.as<Relay>()) {
+                insert(cut, relay->node);
+                insert(cut, relay->peer);
+                relays = relays || relay->via == node;
+            }
+        }
     }
-    const bool relays = std::ranges::count(events, node, &Event::via) != 0;
     return relays && std::ranges::all_of(facts.members(), [&](NodeId member) {
                return member == node || contains(cut, member);
            });

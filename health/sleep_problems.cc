@@ -16,10 +16,10 @@ bool has_joined_lately(const Facts& facts, NodeId node) {
     if (facts.present.events.empty()) {
         return false;
     }
-    const Period lately{facts.present.events.front().time - kShutdown};
+    const Period lately{facts.present.events.front().stamp().time - kShutdown};
     return std::ranges::any_of(
-        Timeline(facts.records).all({Kind::kMembership, facts.self, kNoNode, lately}),
-        [&](const Event* change) {
+        Timeline(facts.records).all<Membership>({facts.self, kNoNode, lately}),
+        [&](const Membership* change) {
             return node == facts.self ? !change->joined.empty() : contains(change->joined, node);
         });
 }

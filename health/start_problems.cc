@@ -37,10 +37,11 @@ std::vector<Step> enable_unit(NodeId node, const DaemonFacts& daemon) {
 // Some stops end with an error, and the records explain them better.
 bool is_recorded_stop(const Facts& facts, const DaemonFacts& daemon) {
     constexpr Millis kEndsWithin = 5000;
-    const Event* stop = Timeline(facts.records).last({Kind::kStopped, facts.self});
+    const auto* stop = Timeline(facts.records).last<Stopped>({facts.self});
     return daemon.program == "totemd" && stop != nullptr &&
            daemon.failed_at - stop->time < kEndsWithin &&
-           (stop->what == "killed" || stop->what == "stale_config" || stop->what == "duplicate_id");
+           (stop->reason == StopReason::kKilled || stop->reason == StopReason::kStaleConfig ||
+            stop->reason == StopReason::kDuplicateId);
 }
 
 }  // namespace
@@ -58,10 +59,10 @@ std::optional<Finding> why_not_started(const Facts& facts, Cause cause) {
     } else if (!daemon->objection.empty()) {
         finding.variant = "cannot-start";
         finding.readings = {{.text = daemon->objection}};
-    } else if (const Event* start = Timeline(facts.records).last({Kind::kStarted, facts.self});
+    } else if (const auto* start = Timeline(facts.records).last<Started>({facts.self});
                daemon->unit_state == "masked" ||
-               (!daemon->unit_state.empty() &&
-                (cause != Cause::kRingDown || start == nullptr || start->text != facts.boot_id))) {
+               (!daemon->unit_state.empty() && (cause != Cause::kRingDown || start == nullptr ||
+                                                start->boot_id != facts.boot_id))) {
         finding.variant = "unit";
         finding.detail = daemon->unit_state;
     } else {

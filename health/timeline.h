@@ -16,12 +16,16 @@ struct Period {
 
 // kNoNode matches every node.
 struct Query {
-    Kind kind{};
     NodeId node = kNoNode;
     NodeId peer = kNoNode;
     Period period{};
-    std::string_view what{};  // empty: any
 };
+
+// A further condition for a query: that a field has this value.
+template <typename K, typename Enum>
+[[nodiscard]] auto having(Word<Enum> K::*field, Enum value) {
+    return [field, value](const K& event) { return event.*field == value; };
+}
 
 class Timeline {
   public:
@@ -31,18 +35,49 @@ class Timeline {
     [[nodiscard]] NodeId self() const { return records_->self; }
     [[nodiscard]] const std::vector<Event>& events() const { return records_->events; }
 
-    // An event with a duration of its own (kPaused, kDisk) matches if it overlaps the period.
-    [[nodiscard]] std::vector<const Event*> all(const Query& query) const;
+    // An event with a duration (Paused, Disk) matches if it overlaps the period.
+    template <EventKind K, typename... Condition>
+    [[nodiscard]] std::vector<const Stamped<K>*> all(const Query& query,
+                                                     const Condition&... holds) const {
+        std::vector<const Stamped<K>*> found;
+        for (const Event& each : events()) {
+            const Stamped<K>* event = each.as<K>();
+            if (event != nullptr && matches(query, *event) && (holds(*event) && ...)) {
+                found.push_back(event);
+            }
+        }
+        return found;
+    }
     // Null if there is none.
-    [[nodiscard]] const Event* first(const Query& query) const;
-    [[nodiscard]] const Event* last(const Query& query) const;
+    template <EventKind K, typename... Condition>
+    [[nodiscard]] const Stamped<K>* first(const Query& query, const Condition&... holds) const {
+        const auto found = all<K>(query, holds...);
+        return found.empty() ? nullptr : found.front();
+    }
+    template <EventKind K, typename... Condition>
+    [[nodiscard]] const Stamped<K>* last(const Query& query, const Condition&... holds) const {
+        const auto found = all<K>(query, holds...);
+        return found.empty() ? nullptr : found.back();
+    }
 
     // The last membership with an id below `before` in which `peer` left.
-    [[nodiscard]] const Event* departure(NodeId peer, std::int64_t before) const;
+    [[nodiscard]] const Stamped<Membership>* departure(NodeId peer, std::int64_t before) const;
     // The first membership, from `change` on, in which `peer` joined.
-    [[nodiscard]] const Event* arrival(NodeId peer, const Event& change) const;
+    [[nodiscard]] const Stamped<Membership>* arrival(NodeId peer,
+                                                     const Stamped<Membership>& change) const;
 
   private:
+    template <typename K>
+    static bool matches(const Query& query, const Stamped<K>& event) {
+        Millis began = event.time;
+        if constexpr (requires { event.duration; }) {
+            began -= event.duration.value_or(0);
+        }
+        return (query.node == kNoNode || event.node == query.node) &&
+               (query.peer == kNoNode || peer_of(event) == query.peer) &&
+               event.time >= query.period.from && began <= query.period.to;
+    }
+
     const Records* records_;
 };
 

@@ -411,7 +411,7 @@ void Daemon::on_signal(int signal) {
         dump_state();
     } else if (std::exchange(restart_, false) || !stopping_) {
         say(Severity::kNotice, "MAIN", "Node was shut down by a signal");
-        diagnosis_.recorder().set_stop_reason("signal");
+        diagnosis_.recorder().set_stop_reason(health::StopReason::kSignal);
         stop(0);
     }
 }
@@ -430,7 +430,7 @@ void Daemon::dump_state() {
 
 void Daemon::give_up_id(const std::string& why) {
     say(Severity::kError, "MAIN", why);
-    diagnosis_.recorder().set_stop_reason("duplicate_id");
+    diagnosis_.recorder().set_stop_reason(health::StopReason::kDuplicateId);
     transport_.close();  // a leave message would be taken for the other one's
     stop(kExitConfiguration);
 }
@@ -485,7 +485,7 @@ void Daemon::leave() {
     driver_.perform();
     transport_.close();
     tell_of_services("unloaded", false);
-    diagnosis_.stop(restart_ ? "restart" : "error");
+    diagnosis_.stop(restart_ ? health::StopReason::kRestart : health::StopReason::kError);
     ring_ids_.reset();
     votes_.reset();
 }

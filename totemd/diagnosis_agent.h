@@ -44,7 +44,7 @@ class DiagnosisAgent {
     // `restarted`: this process has run a daemon before.
     void start(bool restarted);
     // Records the stop, and waits a short while for the file.
-    void stop(std::string_view reason);
+    void stop(health::StopReason reason);
 
     // With the clock set, for events that need no translation.
     [[nodiscard]] health::Recorder& recorder();
@@ -87,7 +87,7 @@ class DiagnosisAgent {
     boost::asio::steady_timer timer_;
     std::string path_;
     std::string boot_id_;
-    std::string previous_end_;           // see Kind::kStarted
+    health::RunEnd previous_end_{};
     bool keep_old_ = false;              // the file that is there is not ours to overwrite
     std::optional<RecordsStore> store_;  // between start() and stop()
     std::uint64_t saved_ = 0;            // a revision of the journal
@@ -103,8 +103,8 @@ class DiagnosisAgent {
     std::optional<Instant> ring_id_since_;
     health::Nodes last_joined_;  // in the last membership change, at last_change_
     Instant last_change_{};
-    std::vector<health::Event> apart_;  // as of the reconciler's last step
-    bool after_boot_ = false;           // the same; see Reconciler::listens_after_boot()
+    std::vector<health::StaleConfig> apart_;  // as of the reconciler's last step
+    bool after_boot_ = false;                 // the same; see Reconciler::listens_after_boot()
 };
 
 }  // namespace totem::daemon

@@ -18,6 +18,7 @@ namespace {
 using totemctl::health::files_sentence;
 using totemctl::health::Sentences;
 using totemctl::health::Snapshot;
+using StampedPath = health::Stamped<health::Path>;
 
 // The problems and warnings that are not over, and for which `wanted` holds.
 template <typename Wanted>
@@ -40,12 +41,12 @@ bool disk_is_behind(const Snapshot& snapshot, totem::NodeId node) {
 }
 
 // A path that works is marked only if health complains of it: a distant backup link is no trouble.
-Tone path_tone(const Snapshot& snapshot, const health::Event& path) {
-    if (path.what == "down") {
+Tone path_tone(const Snapshot& snapshot, const StampedPath& path) {
+    if (path.state == health::PathState::kDown) {
         return Tone::kTrouble;
     }
     const auto cites = [&path](const health::Finding& finding) {
-        return std::ranges::count(finding.evidence, path) != 0;
+        return std::ranges::count(finding.evidence, health::Event(path)) != 0;
     };
     return lasting(snapshot, cites).empty() ? Tone::kPlain : Tone::kWarning;
 }
@@ -55,15 +56,16 @@ Tone files_tone(const totemctl::health::FilesStatus& files) {
                                                                            : Tone::kTrouble;
 }
 
-std::string path_cell(const health::Event& path, bool figures) {
-    std::string text = path.what;
+std::string path_cell(const health::Path& path, bool figures) {
+    std::string text = path.state.text;
     if (figures && path.latency_us) {
         std::array<char, 32> latency{};
         std::snprintf(latency.data(), latency.size(), " %.2f ms",
                       static_cast<double>(*path.latency_us) / 1000);
         text += latency.data();
     }
-    if (figures && path.what != "down" && std::max(path.loss_in, path.loss_out) > 0) {
+    if (figures && path.state != health::PathState::kDown &&
+        std::max(path.loss_in, path.loss_out) > 0) {
         text += ", loss " + std::to_string(path.loss_in.value_or(0)) + " % in, " +
                 std::to_string(path.loss_out.value_or(0)) + " % out";
     }
@@ -75,9 +77,9 @@ std::string path_cell(const health::Event& path, bool figures) {
 
 bool is_off_on_purpose(const health::NodeFacts& node) { return node.asleep && !node.member; }
 
-std::vector<const health::Event*> shown_paths(const Snapshot& snapshot,
-                                              const health::NodeFacts& node) {
-    return is_off_on_purpose(node) ? std::vector<const health::Event*>{} : snapshot.paths(node.id);
+std::vector<const StampedPath*> shown_paths(const Snapshot& snapshot,
+                                            const health::NodeFacts& node) {
+    return is_off_on_purpose(node) ? std::vector<const StampedPath*>{} : snapshot.paths(node.id);
 }
 
 std::string state_cell(const Snapshot& snapshot, const health::NodeFacts& node, bool figures) {
@@ -91,7 +93,7 @@ std::string state_cell(const Snapshot& snapshot, const health::NodeFacts& node, 
         return "this node" + marks;
     }
     std::string text = node.member ? "member" : "missing";
-    const health::Event* peer = snapshot.peer(node.id);
+    const auto* peer = snapshot.peer(node.id);
     if (peer != nullptr && peer->via != totem::kNoNode) {
         text += ", through " + Sentences(snapshot).name(peer->via);
     } else if (peer != nullptr && figures && peer->heard && !hears(*peer)) {
@@ -107,7 +109,7 @@ TableRow node_row(const Snapshot& snapshot, const health::NodeFacts& node, bool 
             node.member || node.asleep ? disk : Tone::kTrouble};
 }
 
-std::string network_title(const health::Event& path) {
+std::string network_title(const health::Path& path) {
     return "Network " + std::to_string(path.network.value_or(0));
 }
 
@@ -117,7 +119,7 @@ ScreenLines wide_table(const Snapshot& snapshot, bool figures) {
     for (const health::NodeFacts& node : snapshot.facts.nodes) {
         TableRow row = node_row(snapshot, node, figures);
         TableRow heading = titles;
-        for (const health::Event* path : shown_paths(snapshot, node)) {
+        for (const auto* path : shown_paths(snapshot, node)) {
             row.cells.push_back(path_cell(*path, figures));
             row.tone = std::max(row.tone, path_tone(snapshot, *path));
             heading.cells.push_back(network_title(*path));
@@ -134,7 +136,7 @@ ScreenLines narrow_table(const Snapshot& snapshot, bool figures) {
     std::vector<TableRow> rows{{{"Id", "Name", "State"}}};
     for (const health::NodeFacts& node : snapshot.facts.nodes) {
         rows.push_back(node_row(snapshot, node, figures));
-        for (const health::Event* path : shown_paths(snapshot, node)) {
+        for (const auto* path : shown_paths(snapshot, node)) {
             rows.push_back({{"", "  " + network_title(*path), path_cell(*path, figures)},
                             path_tone(snapshot, *path)});
         }
@@ -149,7 +151,9 @@ void add_problem(ScreenLines& lines, const Sentences& say, const health::Finding
         {"Problem: " + say.cause(finding, finding.past ? Tense::kPast : Tense::kPresent),
          finding.past ? Tone::kWarning : Tone::kTrouble});
     for (const health::Event& event : finding.evidence) {
-        if (event.kind == health::Kind::kPaused || event.text == "done") {
+        const auto* write = event.as<health::Disk>();
+        if (event.is<health::Paused>() ||
+            (write != nullptr && write->progress == health::Progress::kDone)) {
             lines.push_back({"  - " + say.event(event)});
         }
     }
@@ -192,11 +196,11 @@ void add_remedies(ScreenLines& lines, const Sentences& say,
     }
 }
 
-std::string path_state(const health::Event& path, Tone tone) {
+std::string path_state(const health::Path& path, Tone tone) {
     if (tone == Tone::kWarning) {
         return "degraded";
     }
-    return path.what == "degraded" ? "up" : path.what;
+    return path.state == health::PathState::kDegraded ? "up" : path.state.text;
 }
 
 using NodesByState = std::map<std::string, health::Nodes>;
@@ -215,7 +219,7 @@ ScreenLine links_summary(const Snapshot& snapshot) {
     std::map<std::int64_t, NodesByState> links;
     Tone worst = Tone::kPlain;
     for (const totem::NodeId node : snapshot.facts.members()) {
-        for (const health::Event* path : snapshot.paths(node)) {
+        for (const auto* path : snapshot.paths(node)) {
             const Tone tone = path_tone(snapshot, *path);
             links[path->network.value_or(0)][path_state(*path, tone)].push_back(node);
             worst = std::max(worst, tone);
@@ -301,7 +305,7 @@ ScreenLines links_view(const Snapshot& snapshot) {
     std::vector<TableRow> rows{
         {{"Link", "To", "State, as " + say.name(snapshot.facts.self) + " sees it"}}};
     for (const health::NodeFacts& node : snapshot.facts.nodes) {
-        for (const health::Event* path : shown_paths(snapshot, node)) {
+        for (const auto* path : shown_paths(snapshot, node)) {
             rows.push_back({{std::to_string(path->network.value_or(0)), say.name(node.id),
                              path_cell(*path, true) + (node.member ? "" : " (no member)")},
                             path_tone(snapshot, *path)});

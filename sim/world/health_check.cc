@@ -128,21 +128,19 @@ std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& 
 }  // namespace
 
 void HealthCheck::on(const Started& event) {
-    records_.push_back({.kind = health::Kind::kStarted});
-    records_.back().node = id_of(event.where.node);
+    records_.emplace_back(health::Started{}, health::Stamp{id_of(event.where.node)});
 }
 
 void HealthCheck::on(const ContactChanged& event) {
     if (event.kind != totem::TraceKind::kRelayed) {
         return;
     }
-    health::Event relay{.kind = health::Kind::kRelay, .peer = event.peer};
-    relay.node = id_of(event.where.node);
-    relay.via = NodeId{static_cast<std::uint32_t>(event.value)};
+    const health::Stamped<health::Relay> relay{
+        {id_of(event.where.node)}, {event.peer, NodeId{static_cast<std::uint32_t>(event.value)}}};
     std::erase_if(records_, [&relay](const health::Event& old) {
-        return old.node == relay.node && old.peer == relay.peer;
+        return old.stamp().node == relay.node && old.peer() == relay.peer;
     });
-    records_.push_back(relay);
+    records_.emplace_back(relay);
 }
 
 void HealthCheck::on(const FileAsked& event) {
@@ -262,7 +260,7 @@ void HealthCheck::on(const Settled& event) {
         health::Facts facts = facts_of(node, event.where.at);
         facts.records = {facts.self, records_};
         std::erase_if(facts.records.events,
-                      [node](const auto& each) { return each.node == id_of(node); });
+                      [node](const auto& each) { return each.stamp().node == id_of(node); });
         health::Health health = assess(facts);
         health.problems.insert(health.problems.end(), health.warnings.begin(),
                                health.warnings.end());

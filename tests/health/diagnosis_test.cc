@@ -58,26 +58,19 @@ std::string why_three_left(const std::string& lost, const std::string& more = ""
 }
 
 TEST(Event, SurvivesItsEncoding) {
-    const Event event{.kind = Kind::kLost,
-                      .node = kOne,
-                      .id = 7,
-                      .time = 9,
-                      .peer = NodeId{0xFFFFFFFF},
-                      .what = "silent",
-                      .text = "fd00::1",
-                      .network = 0,
-                      .heard = kNumberMax,
-                      .members = {kOne, kThree}};
+    const Event event(
+        Lost{{.peer = NodeId{0xFFFFFFFF}, .network = 0, .heard = kNumberMax}, LossReason::kSilent},
+        {kOne, 7, 9});
     EXPECT_EQ(decode(encode(event)), std::vector{event});
-    EXPECT_EQ(encode(Event{.kind = Kind::kKey, .node = kOne, .text = "a b\n\x1b", .count = -5}),
-              "key 1 0 0 text=a_b__ count=0\n");
+    EXPECT_EQ(encode(Event(Started{.boot_id = "a b\n\x1b", .uptime = -5}, {kOne})),
+              "started 1 0 0 text=a_b__ duration=0\n");
 }
 
 TEST(Event, BadLinesAreSkippedAndNewFieldsIgnored) {
     for (const char* line :
          {"\n", "later 1 1 1\n", "key 0 1 1\n", "key 1 1\n", "key 1 -1 1\n", "key 4294967296 1 1\n",
-          "key 1 1 1 heard=\n", "key 1 1 1 heard=9007199254740993\n", "key 1 1 1 text=\x1b[2J\n",
-          "key 1 1 1 members=1,,2\n"}) {
+          "lost 1 1 1 heard=\n", "lost 1 1 1 heard=9007199254740993\n", "key 1 1 1 text=\x1b[2J\n",
+          "membership 1 1 1 members=1,,2\n"}) {
         EXPECT_EQ(decode(std::string(line) + "key 2 1 1 later=x\nkey 3 1 1").size(), 1U) << line;
     }
     for (const char* text :
@@ -89,26 +82,26 @@ TEST(Event, BadLinesAreSkippedAndNewFieldsIgnored) {
 TEST(Journal, IsBoundedAndOthersCannotDisplaceOwnEvents) {
     Journal journal(kOne);
     journal.set_clock(Instant{}, 5000);
-    journal.record({.kind = Kind::kStarted});
+    journal.record(Started{});
     journal.set_clock(Instant{}, 4000);  // the clock is set back
-    journal.record({.kind = Kind::kStopped});
+    journal.record(Stopped{});
     for (std::int64_t id = 0; id < 20000; ++id) {
-        journal.add({.kind = Kind::kPaused, .node = kTwo, .id = id});
+        journal.add({Paused{}, {kTwo, id}});
     }
     const std::uint64_t revision = journal.revision();
-    journal.add({.kind = Kind::kPaused, .node = kTwo, .id = 19999});
+    journal.add({Paused{}, {kTwo, 19999}});
     EXPECT_EQ(journal.revision(), revision);
     EXPECT_LT(journal.text().size(), Journal::kBytesMax + 100);
-    EXPECT_EQ(how_it_ended(decode_records(journal.text()).value(), "boot"), "stop");
+    EXPECT_EQ(how_it_ended(decode_records(journal.text()).value(), "boot"), RunEnd::kStop);
 }
 
 TEST(Journal, KeepsTheStartOfALongRun) {
     Journal journal(kOne);
-    journal.record({.kind = Kind::kStarted, .text = "boot"});
+    journal.record(Started{.boot_id = "boot"});
     for (int i = 0; i < 20000; ++i) {
-        journal.record({.kind = Kind::kPaused});
+        journal.record(Paused{});
     }
-    EXPECT_EQ(how_it_ended(decode_records(journal.text()).value(), "boot"), "crash");
+    EXPECT_EQ(how_it_ended(decode_records(journal.text()).value(), "boot"), RunEnd::kCrash);
 }
 
 TEST(Downtime, TheBootIdTellsACrashFromAPowerFailure) {
@@ -338,7 +331,7 @@ TEST(Problems, ThatChangeNoMembership) {
 struct RecorderTest : testing::Test {
     RecorderTest() {
         pass(0s);
-        recorder.on_start({.kind = Kind::kStarted});
+        recorder.on_start(Started{});
     }
     void pass(Duration time) {
         now += time;
@@ -349,7 +342,7 @@ struct RecorderTest : testing::Test {
         std::vector<Event> events = decode_records(journal.text()).value().events;
         std::string text;
         for (; seen < events.size(); ++seen) {
-            events[seen].id = 0;
+            events[seen].stamp().id = 0;
             text += encode(events[seen]);
         }
         return text;
@@ -402,19 +395,19 @@ TEST_F(RecorderTest, TakesALateTickForAPause) {
 }
 
 TEST_F(RecorderTest, RecordsOnlySlowWritesAndALastingConditionOnce) {
-    recorder.on_write("ring_id", now);
-    recorder.on_write("ring_id", std::nullopt);
+    recorder.on_write(StateFile::kRingId, now);
+    recorder.on_write(StateFile::kRingId, std::nullopt);
     for (int second = 0; second < 3; ++second) {
-        recorder.on_write("ring_id", Instant{});
-        recorder.on_condition({.kind = Kind::kStaleConfig, .peer = kTwo});
+        recorder.on_write(StateFile::kRingId, Instant{});
+        recorder.on_condition(StaleConfig{.peer = kTwo});
         pass(1s);
     }
-    recorder.on_write("ring_id", std::nullopt);
+    recorder.on_write(StateFile::kRingId, std::nullopt);
     EXPECT_EQ(news(),
               "stale_config 1 0 0 peer=2\n"
               "disk 1 0 1000 what=ring_id text=waiting duration=1000\n"
               "disk 1 0 3000 what=ring_id text=done duration=3000\n");
-    EXPECT_EQ(recorder.present({}).back().kind, Kind::kStaleConfig);
+    EXPECT_TRUE(recorder.present({}).back().is<StaleConfig>());
     pass(5s);
     EXPECT_EQ(recorder.present({}).size(), 1U);
 }
@@ -451,17 +444,17 @@ struct ExchangeTest : testing::Test {
 TEST_F(ExchangeTest, ANodeThatJoinsGetsTheLatestEventsOnItsOwnClock) {
     ours.set_clock(Instant{}, 5000);
     theirs.set_clock(Instant{}, 65000);
-    ours.record({.kind = Kind::kLost, .peer = kTwo});
-    ours.record({.kind = Kind::kLost, .peer = kThree});
+    ours.record(Lost{{.peer = kTwo}});
+    ours.record(Lost{{.peer = kThree}});
     for (int i = 0; i < 100; ++i) {
-        ours.record({.kind = Kind::kPaused});
-        ours.record({.kind = Kind::kPath});
+        ours.record(Paused{});
+        ours.record(Path{});
     }
     form({kTwo});
     deliver();
     ASSERT_EQ(received().size(), Exchange::kRepeatedOnJoin + 1);
-    EXPECT_EQ(received().front().peer, kTwo);
-    EXPECT_EQ(received().back().time, 65000);
+    EXPECT_EQ(received().front().peer(), kTwo);
+    EXPECT_EQ(received().back().stamp().time, 65000);
     sender.on_wake(out);
     EXPECT_TRUE(out.sent.empty());
 }
@@ -469,7 +462,7 @@ TEST_F(ExchangeTest, ANodeThatJoinsGetsTheLatestEventsOnItsOwnClock) {
 TEST_F(ExchangeTest, SendsOneMessageAtATimeAndAgainAfterItsRingEnded) {
     form({kTwo});
     for (int i = 0; i < 200; ++i) {
-        ours.record({.kind = Kind::kPaused});
+        ours.record(Paused{});
     }
     sender.on_wake(out);
     sender.on_wake(out);

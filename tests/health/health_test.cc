@@ -28,7 +28,7 @@ TEST(Health, AWholeClusterHasNoWarningHoweverSmall) {
 
 TEST(Health, ABrokenInvariantIsCriticalAndBlocksNoStart) {
     Facts facts = cluster_of(3);
-    facts.present.events = decode(encode(Event{.kind = Kind::kInvariant, .node = facts.self}));
+    facts.present.events = decode(encode(Event(Invariant{}, {facts.self})));
     facts.replicas[0].alerts = {report_of({.cause = Cause::kBrokenInvariant})};
     EXPECT_EQ(problems_of(facts),
               "broken_invariant/totemd 1!: 1 systemctl restart totemd; "
@@ -342,7 +342,7 @@ class MeasuredRing : public testing::Test {
         Facts facts = cluster_of(3);
         facts.present.events = margins_.events();
         for (Event& event : facts.present.events) {
-            event.node = facts.self;
+            event.stamp().node = facts.self;
         }
         return facts;
     }
@@ -390,8 +390,8 @@ Facts after_drops(int count, const std::string& members, const std::string& left
                              "\nmembership 1 1 1 members=" + members + " left=" + left + '\n';
     for (std::int64_t drop = 1; drop <= count; ++drop) {
         for (Event event : decode(text)) {
-            event.id = std::ssize(facts.records.events);
-            event.time = 10'000 + drop * 20'000;
+            event.stamp().id = std::ssize(facts.records.events);
+            event.stamp().time = 10'000 + drop * 20'000;
             facts.records.events.push_back(event);
         }
     }

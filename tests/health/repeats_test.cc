@@ -16,12 +16,12 @@ Facts after(std::int64_t count, const std::string& events) {
     facts.records.self = facts.self;
     for (std::int64_t turn = 1; turn <= count; ++turn) {
         for (Event event : decode(events)) {
-            event.id = std::ssize(facts.records.events);
-            event.time = turn * 20'000;
+            event.stamp().id = std::ssize(facts.records.events);
+            event.stamp().time = turn * 20'000;
             facts.records.events.push_back(event);
         }
     }
-    facts.present = {facts.self, {{.kind = Kind::kWithdrawn, .time = count * 20'000 + 5000}}};
+    facts.present = {facts.self, {Event(Withdrawn{}, {.time = count * 20'000 + 5000})}};
     return facts;
 }
 
@@ -47,9 +47,9 @@ TEST(Repeats, ALinkThatFlaps) {
     EXPECT_EQ(listed(after(3, flap + "membership 1 1 1 members=1,2,3 joined=3\n")), "");
     Facts facts = after(3, flap);
     EXPECT_EQ(listed(facts), "unsteady_network/ 3");
-    facts.present.events.front().time += 60'000;
+    facts.present.events.front().stamp().time += 60'000;
     EXPECT_EQ(listed(facts), "past unsteady_network/ 3");
-    facts.present.events.front().time += 600'000;
+    facts.present.events.front().stamp().time += 600'000;
     EXPECT_EQ(listed(facts), "");
 }
 
@@ -93,7 +93,7 @@ TEST(Repeats, ANodeThatPausesIsNotReliedOnAndIsNoSlowNetwork) {
     EXPECT_EQ(unsteady_members(facts), Nodes{NodeId{3}});
     facts.present.events = decode("margin 1 0 65000 peer=3 what=round_trip heard=1000\n");
     EXPECT_EQ(listed(facts), "pause/repeated 3");
-    facts.present.events.front().time += 20'000;
+    facts.present.events.front().stamp().time += 20'000;
     EXPECT_TRUE(listed(facts).starts_with("slow_round_trip/ 3"));
 }
 

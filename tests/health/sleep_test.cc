@@ -33,12 +33,10 @@ TEST(Health, ASleeperThatHasStayedAMemberForTenMinutesIsAWarning) {
     EXPECT_EQ(warnings_of(without_last(without_last(facts))), "");
 
     facts.has_pvecm = false;
-    facts.present.events = {{.kind = Kind::kPeer, .node = facts.self, .time = 9'000'000}};
-    facts.records = {facts.self, {{.kind = Kind::kMembership, .node = facts.self}}};
-    facts.records.events[0].time = 8'401'000;
-    facts.records.events[0].joined = {NodeId{3}};
+    facts.present.events = decode("peer 1 0 9000000\n");
+    facts.records = {facts.self, decode("membership 1 0 8401000 joined=3\n")};
     EXPECT_EQ(warnings_of(facts), "still_asleep 2: 2 totemctl wake");
-    facts.records.events[0].time = 8'399'000;
+    facts.records.events[0].stamp().time = 8'399'000;
     EXPECT_EQ(warnings_of(facts), "still_asleep 23: 2 totemctl wake: 3 totemctl wake");
 }
 

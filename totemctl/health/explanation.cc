@@ -77,16 +77,19 @@ nlohmann::ordered_json nodes_json(const Snapshot& snapshot, const ::health::Node
 }
 
 nlohmann::ordered_json evidence_json(const Sentences& say, const ::health::Event& event) {
-    nlohmann::ordered_json json{
-        {"kind", to_string(event.kind)}, {"node", totem::raw(event.node)}, {"time_ms", event.time}};
-    if (event.peer != totem::kNoNode) {
-        json["peer"] = totem::raw(event.peer);
+    nlohmann::ordered_json json{{"kind", to_string(event.kind())},
+                                {"node", totem::raw(event.stamp().node)},
+                                {"time_ms", event.stamp().time}};
+    if (event.peer() != totem::kNoNode) {
+        json["peer"] = totem::raw(event.peer());
     }
-    if (event.network) {
-        json["network"] = *event.network;
+    if (event.network()) {
+        json["network"] = *event.network();
     }
-    if (event.heard) {
-        json["heard_ms"] = event.time - *event.heard;
+    const ::health::Contact* contact = event.as<::health::Lost>();
+    contact = contact != nullptr ? contact : event.as<::health::Peer>();
+    if (contact != nullptr && contact->heard) {
+        json["heard_ms"] = event.stamp().time - *contact->heard;
     }
     json["text"] = say.event(event);
     return json;
@@ -137,13 +140,15 @@ nlohmann::ordered_json findings_json(const Snapshot& snapshot,
 nlohmann::ordered_json change_json(const Snapshot& snapshot, const ::health::Change& change) {
     using Json = nlohmann::ordered_json;
     const ::health::Event& event = change.event;
-    const bool ring = event.kind == ::health::Kind::kMembership;
-    return {{"kind", to_string(event.kind)},
-            {"time_ms", event.time},
-            {"ring_id", ring ? Json(event.text) : Json()},
-            {"members", nodes_json(snapshot, event.members)},
-            {"joined", nodes_json(snapshot, event.joined)},
-            {"left", nodes_json(snapshot, event.left)},
+    const auto* ring = event.as<::health::Membership>();
+    const ::health::Membership none;
+    const ::health::Membership& nodes = ring != nullptr ? *ring : none;
+    return {{"kind", to_string(event.kind())},
+            {"time_ms", event.stamp().time},
+            {"ring_id", ring != nullptr ? Json(ring->ring) : Json()},
+            {"members", nodes_json(snapshot, nodes.members)},
+            {"joined", nodes_json(snapshot, nodes.joined)},
+            {"left", nodes_json(snapshot, nodes.left)},
             {"quorate", change.quorate ? Json(*change.quorate) : Json()},
             {"text", Sentences(snapshot).change(change)},
             {"causes", findings_json(snapshot, change.findings, Tense::kPast)}};
@@ -190,7 +195,7 @@ std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
         text += "No membership change is on record.\n";
     }
     for (const ::health::Change& change : changes) {
-        text += '\n' + moment_text(change.event.time) + "  " + say.change(change) + '\n';
+        text += '\n' + moment_text(change.event.stamp().time) + "  " + say.change(change) + '\n';
         for (const ::health::Finding& finding : change.findings) {
             text += finding_text(say, finding, Tense::kPast);
         }

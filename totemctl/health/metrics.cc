@@ -119,12 +119,14 @@ void add_ring_counters(const Keys& statistics, Exposition& out) {
     }
 }
 
-void add_path_metrics(const ::health::Event& path, const std::string& node, Exposition& out) {
+void add_path_metrics(const ::health::Path& path, const std::string& node, Exposition& out) {
+    using ::health::PathState;
     const std::string labels =
         node + ',' + label("network", std::to_string(path.network.value_or(0)));
-    for (const std::string_view state : {"up", "degraded", "down", "unknown"}) {
+    for (const PathState state :
+         {PathState::kUp, PathState::kDegraded, PathState::kDown, PathState::kUnknown}) {
         out.add({"path_state", "1 for the state of the path to the node over the network."},
-                path.what == state, labels + ',' + label("state", state));
+                path.state == state, labels + ',' + label("state", to_string(state)));
     }
     if (path.latency_us) {
         out.add({"path_round_trip_seconds", "Smoothed round-trip time of the path."},
@@ -132,7 +134,7 @@ void add_path_metrics(const ::health::Event& path, const std::string& node, Expo
     }
     for (const bool in : {true, false}) {
         const std::string directed = labels + ',' + label("direction", in ? "in" : "out");
-        if (path.what != "unknown") {
+        if (path.state != PathState::kUnknown) {
             out.add({"path_loss_ratio", "Share of the last 64 heartbeats that were lost."},
                     scaled((in ? path.loss_in : path.loss_out).value_or(0), 100), directed);
         }
@@ -145,10 +147,10 @@ void add_path_metrics(const ::health::Event& path, const std::string& node, Expo
 
 void add_peer_metrics(const Snapshot& snapshot, totem::NodeId node, Exposition& out) {
     const std::string labels = node_labels(snapshot, node);
-    for (const ::health::Event* path : snapshot.paths(node)) {
+    for (const auto* path : snapshot.paths(node)) {
         add_path_metrics(*path, labels, out);
     }
-    const ::health::Event* peer = snapshot.peer(node);
+    const auto* peer = snapshot.peer(node);
     if (peer != nullptr && peer->heard) {
         out.add({"node_last_heard_seconds", "Time since the node was last heard."},
                 scaled(*peer->heard, 1e3), labels);
@@ -159,16 +161,16 @@ void add_peer_metrics(const Snapshot& snapshot, totem::NodeId node, Exposition& 
 
 void add_margin_metrics(const Snapshot& snapshot, Exposition& out) {
     const ::health::Facts& facts = snapshot.facts;
-    for (const auto* margin : ::health::Timeline(facts.present).all({::health::Kind::kMargin})) {
-        const double longest = scaled(margin->duration.value_or(0), 1e3);
-        if (margin->what == "gap") {
+    for (const auto* margin : ::health::Timeline(facts.present).all<::health::Margin>({})) {
+        const double longest = scaled(margin->longest.value_or(0), 1e3);
+        if (margin->gauge == ::health::Gauge::kGap) {
             out.add({"ring_gap_max_seconds", "Longest time without a quorate ring, in 10 minutes."},
                     longest);
-        } else if (margin->what == "rotation") {
+        } else if (margin->gauge == ::health::Gauge::kRotation) {
             out.add({"rotation_max_seconds", "Slowest token rotation, in 10 minutes."}, longest);
             out.add({"detection_seconds", "Silence after which a node is excluded."},
-                    scaled(margin->fresh.value_or(0), 1e3));
-        } else if (margin->what == "round_trip") {
+                    scaled(margin->limit.value_or(0), 1e3));
+        } else if (margin->gauge == ::health::Gauge::kRoundTrip) {
             out.add({"node_round_trip_max_seconds", "Slowest round trip, in 10 minutes."}, longest,
                     node_labels(snapshot, margin->peer));
         }
@@ -208,7 +210,7 @@ void add_problem_metrics(const Snapshot& snapshot, Exposition& out) {
         add_finding(snapshot, {"warning", "1 for each cause and node of a warning."}, finding, out);
     }
     const ::health::Timeline timeline(snapshot.facts.records);
-    const auto* change = timeline.last({::health::Kind::kMembership, timeline.self()});
+    const auto* change = timeline.last<::health::Membership>({timeline.self()});
     if (change != nullptr && snapshot.facts.recording) {
         out.add({"last_membership_change_timestamp_seconds", "When the current ring formed."},
                 scaled(change->time, 1e3));

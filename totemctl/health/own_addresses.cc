@@ -81,6 +81,8 @@ void check_routes_from(const std::string& own, std::int64_t network, const HostA
 
 void check_own_addresses(::health::Facts& facts) {
     using ::health::Event;
+    using ::health::Interface;
+    using ::health::InterfaceState;
     const auto addresses = host_addresses();
     const std::string prefix = ::health::address_setting(facts.self);
     std::vector<Event>& events = facts.present.events;
@@ -93,31 +95,26 @@ void check_own_addresses(::health::Facts& facts) {
         std::int64_t network = 0;
         std::from_chars(name.data() + prefix.size(), name.data() + name.size(), network);
         const auto found = addresses.find(address);
+        const auto known = std::ranges::find_if(events, [network](const Event& event) {
+            return event.is<Interface>() && event.network() == network;
+        });
         // A route may reach an address whose own interface has no carrier.
-        const bool works = std::ranges::any_of(events, [network](const Event& event) {
-            return event.kind == ::health::Kind::kInterface && event.network == network &&
-                   event.what == "up";
-        });
-        const Event seen{.kind = ::health::Kind::kInterface,
-                         .node = facts.self,
-                         .time = events.front().time,
-                         .what = found != addresses.end() && (found->second.has_carrier || works)
-                                     ? "up"
-                                     : "down",
-                         .text = found == addresses.end() ? address : "",
-                         .network = network};
-        const auto known = std::ranges::find_if(events, [&seen](const Event& event) {
-            return event.kind == seen.kind && event.network == seen.network;
-        });
+        const bool works =
+            known != events.end() && known->as<Interface>()->state == InterfaceState::kUp;
+        const bool up = found != addresses.end() && (found->second.has_carrier || works);
+        const Event seen(Interface{.state = up ? InterfaceState::kUp : InterfaceState::kDown,
+                                   .lost_address = found == addresses.end() ? address : "",
+                                   .network = network},
+                         {.node = facts.self, .time = events.front().stamp().time});
         if (known == events.end()) {
             events.push_back(seen);
-        } else if (seen.what == "down") {
+        } else if (!up) {
             *known = seen;
         }
         if (found != addresses.end()) {
             facts.host.interfaces[network] = *found->second.interfaces.begin();
         }
-        if (seen.what == "up") {
+        if (up) {
             check_routes_from(address, network, addresses, facts);
         }
     }

@@ -14,7 +14,8 @@ namespace {
 
 using ::health::Cause;
 using ::health::Event;
-using ::health::Kind;
+using ::health::Fault;
+using ::health::Stamped;
 
 // If one node has the same trouble with several, that node is the suspect.
 bool blames_other_end(const ::health::Finding& finding) {
@@ -31,15 +32,15 @@ std::string clock_text(::health::Millis time) {
     return moment.substr(moment.find(' ') + 1);
 }
 
-std::string direction_text(const std::string& fault, const ::health::Number& loss,
+std::string direction_text(const ::health::Word<Fault>& fault, const ::health::Number& loss,
                            const ::health::Number& mtu) {
-    if (fault == "dead") {
+    if (fault == Fault::kDead) {
         return "nothing arrives";
     }
-    if (fault == "slow") {
+    if (fault == Fault::kSlow) {
         return "frames arrive late";
     }
-    if (fault == "no_multicast") {
+    if (fault == Fault::kNoMulticast) {
         return "only unicast arrives";
     }
     const std::string lost = number_text(loss) + " % of the heartbeats are lost";
@@ -48,20 +49,6 @@ std::string direction_text(const std::string& fault, const ::health::Number& los
                (loss > 0 ? ", and " + lost : "");
     }
     return loss > 0 ? lost : "no loss";
-}
-
-std::string start_text(const Event& started) {
-    std::string text = " started at " + moment_text(started.time);
-    if (started.what == "reset") {
-        text += ", " + seconds_text(started.duration.value_or(0)) + " after the machine booted";
-    }
-    const bool unclean = started.what == "reset" || started.what == "crash";
-    return text + (unclean ? ". Its previous run had recorded no stop." : ".");
-}
-
-std::string disk_text(const Event& disk) {
-    return (disk.text == "done" ? " took " : " had not finished after ") +
-           seconds_text(disk.duration.value_or(0)) + ", at " + clock_text(disk.time) + '.';
 }
 
 std::string missing_votes_reason(const ::health::VoteFacts& votes) {
@@ -111,8 +98,8 @@ std::set<std::int64_t> networks_of(const ::health::Facts& facts, const ::health:
     std::set<std::int64_t> networks;
     for (const auto& entry : facts.host.interfaces) {
         const auto shows = [&](const Event& event) {
-            return (event.kind == Kind::kPath || event.kind == Kind::kInterface) &&
-                   event.node == facts.self && event.network == entry.first;
+            return event.is<::health::Path, ::health::Interface>() &&
+                   event.stamp().node == facts.self && event.network() == entry.first;
         };
         if (std::ranges::any_of(finding.evidence, shows) ||
             (finding.cause == Cause::kUnsteadyNetwork &&
@@ -134,6 +121,160 @@ std::string interface_text(const ::health::HostFacts& host, std::int64_t network
     }
     return text;
 }
+
+// The sentence for each kind of event.
+struct EventSentence {
+    const Sentences& say;
+    std::string node;
+    std::string peer;
+    ::health::Millis time = 0;
+    std::string at = " at " + clock_text(time);
+    std::string when = "At " + clock_text(time) + ' ';
+
+    // The peer must have been heard.
+    [[nodiscard]] std::string contact(const ::health::Contact& event) const {
+        const std::string network =
+            event.network ? " on network " + number_text(event.network) : "";
+        const std::string text = node + (hears(event) ? " still heard " : " last heard ") + peer +
+                                 " at " + moment_text(time - *event.heard) + network;
+        if (one_way(event)) {
+            return text + ", but " + peer + " had confirmed no frame from " + node + " since " +
+                   clock_text(time - *event.echoed) + '.';
+        }
+        return text + '.';
+    }
+
+    std::string operator()(const Stamped<::health::Started>& event) const {
+        using ::health::RunEnd;
+        std::string text = "totemd on " + node + " started at " + moment_text(time);
+        if (event.previous_end == RunEnd::kReset) {
+            text += ", " + seconds_text(event.uptime.value_or(0)) + " after the machine booted";
+        }
+        const bool unclean =
+            event.previous_end == RunEnd::kReset || event.previous_end == RunEnd::kCrash;
+        return text + (unclean ? ". Its previous run had recorded no stop." : ".");
+    }
+
+    std::string operator()(const Stamped<::health::Stopped>& event) const {
+        using ::health::StopReason;
+        const std::string text = "totemd on " + node + " stopped at " + moment_text(time);
+        if (event.reason == StopReason::kSignal) {
+            return text + " on a signal, as from 'systemctl stop' or a shutdown.";
+        }
+        if (event.reason == StopReason::kKilled) {
+            return text + " by order of " + peer + " ('pvecm delnode' or 'corosync-cfgtool -k').";
+        }
+        if (event.reason == StopReason::kRequest) {
+            return text + " on request ('corosync-cfgtool -H').";
+        }
+        if (event.reason == StopReason::kRestart) {
+            return text + " to restart with the newer file.";
+        }
+        return text + " because of an error, which its log names.";
+    }
+
+    std::string operator()(const Stamped<::health::Lost>& event) const {
+        return event.heard ? contact(event)
+                           : node + " had no heartbeats from " + peer + " to judge by.";
+    }
+
+    std::string operator()(const Stamped<::health::Peer>& event) const {
+        return event.heard ? contact(event)
+                           : node + " has had no heartbeat from " + peer + " since totemd started.";
+    }
+
+    std::string operator()(const Stamped<::health::Paused>& event) const {
+        return "totemd on " + node + " did not run for at least " +
+               seconds_text(event.duration.value_or(0)) + ", until " + clock_text(time) + '.';
+    }
+
+    std::string operator()(const Stamped<::health::Disk>& event) const {
+        return "On " + node + ", a write of the " +
+               (event.file == ::health::StateFile::kRecords ? "records" : "ring id") + " file" +
+               (event.progress == ::health::Progress::kDone ? " took "
+                                                            : " had not finished after ") +
+               seconds_text(event.duration.value_or(0)) + ',' + at + '.';
+    }
+
+    std::string operator()(const Stamped<::health::Interface>& event) const {
+        const std::string network = " on network " + number_text(event.network);
+        if (!event.lost_address.empty()) {
+            return "totemd uses " + event.lost_address + network + '.';
+        }
+        return "The interface of " + node + network + " was " + event.state.text + at + '.';
+    }
+
+    std::string operator()(const Stamped<::health::Path>& event) const {
+        const auto has = [&event](Fault fault) { return event.in == fault || event.out == fault; };
+        const std::string network = "Network " + number_text(event.network);
+        if (has(Fault::kInterfaceDown) || has(Fault::kPeerInterfaceDown) ||
+            event.in == Fault::kNotConfigured) {
+            return network + " is unusable between " + node + " and " + peer + '.';
+        }
+        return network + ", from " + peer + " to " + node + ": " +
+               direction_text(event.in, event.loss_in, event.mtu_in) + ". From " + node + " to " +
+               peer + ": " + direction_text(event.out, event.loss_out, event.mtu_out) + '.';
+    }
+
+    std::string operator()(const Stamped<::health::Relay>& event) const {
+        return node + " reaches " + peer + " through " + say.name(event.via) +
+               ", so both stay members.";
+    }
+
+    std::string operator()(const Stamped<::health::Withdrawn>& event) const {
+        const std::string held =
+            event.node == event.peer ? "The other nodes kept " + node : node + " kept " + peer;
+        return (event.reason == ::health::Withdrawal::kQuarantined ? held : peer + " kept itself") +
+               " out of the ring" + at + ", so as not to hold up the others.";
+    }
+
+    std::string operator()(const Stamped<::health::Killed>& /*event*/) const {
+        return node + " received that order" + at + '.';
+    }
+
+    std::string operator()(const Stamped<::health::ContactLost>& /*event*/) const {
+        return node + " gave up quorum" + at + ", when it had lost contact with too many members.";
+    }
+
+    std::string operator()(const Stamped<::health::Key>& event) const {
+        if (event.encryption == ::health::Encryption::kOff) {
+            return when + node + " could not read frames from " + peer + ". Encryption is off on " +
+                   node + '.';
+        }
+        return when + node + " dropped frames from " + peer +
+               (event.fault == ::health::KeyFault::kNotSealed
+                    ? " of another transport, or without encryption."
+                    : " that were encrypted with another key or cipher.");
+    }
+
+    std::string operator()(const Stamped<::health::DuplicateId>& event) const {
+        const std::string id = "node id " + std::to_string(totem::raw(event.peer));
+        if (event.sign == ::health::TwinSign::kListedElsewhere) {
+            return when + "the other nodes listed " + id +
+                   " at another address than the one from which they received this machine's "
+                   "frames.";
+        }
+        return when + node + " received frames with " + id + " from " +
+               (event.address.empty() ? "a second machine" : event.address) + '.';
+    }
+
+    std::string operator()(const Stamped<::health::StaleConfig>& event) const {
+        const std::string other = say.name(event.other);
+        if (event.mismatch == ::health::Mismatch::kReplaced) {
+            return "It had version " + number_text(event.version) + ", and the cluster's has " +
+                   number_text(event.other_version) + '.';
+        }
+        if (event.mismatch == ::health::Mismatch::kTakeover) {
+            return "Since its start, " + peer + " has heard " + other +
+                   " with lowered expected votes.";
+        }
+        return when + peer + " ran corosync.conf version " + number_text(event.version) + ", and " +
+               other + " version " + number_text(event.other_version) + '.';
+    }
+
+    // The other kinds are no evidence.
+    std::string operator()(const ::health::Stamp& /*event*/) const { return {}; }
+};
 
 }  // namespace
 
@@ -196,17 +337,18 @@ std::string Sentences::quorum() const {
 }
 
 std::string Sentences::change(const ::health::Change& change) const {
-    const Event& event = change.event;
-    if (event.kind == Kind::kStopped) {
-        return name(event.node) + " stopped.";
+    if (const auto* quorum = change.event.as<::health::Quorum>()) {
+        return name(quorum->node) +
+               (quorum->quorate == ::health::Quorate::kYes ? " gained quorum." : " lost quorum.");
     }
-    if (event.kind == Kind::kQuorum) {
-        return name(event.node) + (event.what == "yes" ? " gained quorum." : " lost quorum.");
+    const auto* ring = change.event.as<::health::Membership>();
+    if (ring == nullptr) {
+        return name(change.event.stamp().node) + " stopped.";
     }
-    std::string text = event.left.empty() ? "" : names(event.left) + " left. ";
-    text += event.joined.empty() ? "" : names(event.joined) + " joined. ";
-    const std::size_t count = event.members.size();
-    text += "Ring " + event.text + " has " + std::to_string(count) +
+    std::string text = ring->left.empty() ? "" : names(ring->left) + " left. ";
+    text += ring->joined.empty() ? "" : names(ring->joined) + " joined. ";
+    const std::size_t count = ring->members.size();
+    text += "Ring " + ring->ring + " has " + std::to_string(count) +
             (count == 1 ? " member" : " members");
     if (change.quorate) {
         text += *change.quorate ? " and quorum" : " and no quorum";
@@ -292,137 +434,10 @@ Lines Sentences::readings(const ::health::Finding& finding) const {
     return lines;
 }
 
-std::string Sentences::contact(const Event& event) const {
-    const std::string node = name(event.node);
-    const std::string peer = name(event.peer);
-    if (!event.heard) {
-        return event.kind == Kind::kLost
-                   ? node + " had no heartbeats from " + peer + " to judge by."
-                   : node + " has had no heartbeat from " + peer + " since totemd started.";
-    }
-    const std::string network = event.network ? " on network " + number_text(event.network) : "";
-    const std::string text = node + (hears(event) ? " still heard " : " last heard ") + peer +
-                             " at " + moment_text(event.time - *event.heard) + network;
-    if (one_way(event)) {
-        return text + ", but " + peer + " had confirmed no frame from " + node + " since " +
-               clock_text(event.time - *event.echoed) + '.';
-    }
-    return text + '.';
-}
-
-std::string Sentences::path(const Event& event) const {
-    const std::string network = "Network " + number_text(event.network);
-    const std::string node = name(event.node);
-    const std::string peer = name(event.peer);
-    if (event.in.ends_with("interface_down") || event.out.ends_with("interface_down") ||
-        event.in == "not_configured") {
-        return network + " is unusable between " + node + " and " + peer + '.';
-    }
-    return network + ", from " + peer + " to " + node + ": " +
-           direction_text(event.in, event.loss_in, event.mtu_in) + ". From " + node + " to " +
-           peer + ": " + direction_text(event.out, event.loss_out, event.mtu_out) + '.';
-}
-
-std::string Sentences::stop(const Event& event) const {
-    const std::string text =
-        "totemd on " + name(event.node) + " stopped at " + moment_text(event.time);
-    if (event.what == "signal") {
-        return text + " on a signal, as from 'systemctl stop' or a shutdown.";
-    }
-    if (event.what == "killed") {
-        return text + " by order of " + name(event.peer) +
-               " ('pvecm delnode' or 'corosync-cfgtool -k').";
-    }
-    if (event.what == "request") {
-        return text + " on request ('corosync-cfgtool -H').";
-    }
-    if (event.what == "restart") {
-        return text + " to restart with the newer file.";
-    }
-    return text + " because of an error, which its log names.";
-}
-
-std::string Sentences::misconfiguration(const Event& event) const {
-    const std::string node = name(event.node);
-    const std::string peer = name(event.peer);
-    const std::string when = "At " + clock_text(event.time) + ' ';
-    if (event.kind == Kind::kStaleConfig && event.what == "replaced") {
-        return "It had version " + number_text(event.version) + ", and the cluster's has " +
-               number_text(event.newer) + '.';
-    }
-    if (event.kind == Kind::kStaleConfig && event.what == "takeover") {
-        return "Since its start, " + peer + " has heard " + name(event.via) +
-               " with lowered expected votes.";
-    }
-    if (event.kind == Kind::kStaleConfig) {
-        return when + peer + " ran corosync.conf version " + number_text(event.version) + ", and " +
-               name(event.via) + " version " + number_text(event.newer) + '.';
-    }
-    if (event.kind == Kind::kKey && event.text == "no_key") {
-        return when + node + " could not read frames from " + peer + ". Encryption is off on " +
-               node + '.';
-    }
-    if (event.kind == Kind::kKey) {
-        return when + node + " dropped frames from " + peer +
-               (event.what == "not_sealed" ? " of another transport, or without encryption."
-                                           : " that were encrypted with another key or cipher.");
-    }
-    const std::string id = "node id " + std::to_string(totem::raw(event.peer));
-    if (event.what == "listed_elsewhere") {
-        return when + "the other nodes listed " + id +
-               " at another address than the one from which they received this machine's frames.";
-    }
-    return when + node + " received frames with " + id + " from " +
-           (event.text.empty() ? "a second machine" : event.text) + '.';
-}
-
 std::string Sentences::event(const Event& event) const {
-    const std::string node = name(event.node);
-    const std::string at = " at " + clock_text(event.time);
-    switch (event.kind) {
-        case Kind::kStarted:
-            return "totemd on " + node + start_text(event);
-        case Kind::kStopped:
-            return stop(event);
-        case Kind::kLost:
-        case Kind::kPeer:
-            return contact(event);
-        case Kind::kPaused:
-            return "totemd on " + node + " did not run for at least " +
-                   seconds_text(event.duration.value_or(0)) + ", until " + clock_text(event.time) +
-                   '.';
-        case Kind::kDisk:
-            return "On " + node + ", a write of the " +
-                   (event.what == "records" ? "records" : "ring id") + " file" + disk_text(event);
-        case Kind::kInterface:
-            if (!event.text.empty()) {
-                return "totemd uses " + event.text + " on network " + number_text(event.network) +
-                       '.';
-            }
-            return "The interface of " + node + " on network " + number_text(event.network) +
-                   " was " + event.what + at + '.';
-        case Kind::kPath:
-            return path(event);
-        case Kind::kRelay:
-            return node + " reaches " + name(event.peer) + " through " + name(event.via) +
-                   ", so both stay members.";
-        case Kind::kWithdrawn:
-            return (event.what != "held"       ? name(event.peer) + " kept itself"
-                    : event.node == event.peer ? "The other nodes kept " + node
-                                               : node + " kept " + name(event.peer)) +
-                   " out of the ring" + at + ", so as not to hold up the others.";
-        case Kind::kKilled:
-            return node + " received that order" + at + '.';
-        case Kind::kContactLost:
-            return node + " gave up quorum" + at +
-                   ", when it had lost contact with too many members.";
-        case Kind::kKey:
-        case Kind::kDuplicateId:
-        case Kind::kStaleConfig:
-            return misconfiguration(event);
-        default:
-            return {};
-    }
+    const ::health::Stamp& stamp = event.stamp();
+    return std::visit(EventSentence{*this, name(stamp.node), name(event.peer()), stamp.time},
+                      event.typed);
 }
 
 }  // namespace totemctl::health

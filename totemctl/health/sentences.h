@@ -47,10 +47,6 @@ class Sentences {
   private:
     [[nodiscard]] std::string filled(std::string_view pattern, const ::health::Finding& finding,
                                      Tense tense = Tense::kPresent) const;
-    [[nodiscard]] std::string contact(const ::health::Event& event) const;
-    [[nodiscard]] std::string path(const ::health::Event& event) const;
-    [[nodiscard]] std::string stop(const ::health::Event& event) const;
-    [[nodiscard]] std::string misconfiguration(const ::health::Event& event) const;
 
     const Snapshot* snapshot_;
 };

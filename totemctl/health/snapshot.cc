@@ -66,12 +66,12 @@ int finish_program(int status) {
     return status;
 }
 
-const ::health::Event* Snapshot::peer(totem::NodeId node) const {
-    return ::health::Timeline(facts.present).first({::health::Kind::kPeer, facts.self, node});
+const ::health::Stamped<::health::Peer>* Snapshot::peer(totem::NodeId node) const {
+    return ::health::Timeline(facts.present).first<::health::Peer>({facts.self, node});
 }
 
-std::vector<const ::health::Event*> Snapshot::paths(totem::NodeId node) const {
-    return ::health::Timeline(facts.present).all({::health::Kind::kPath, facts.self, node});
+std::vector<const ::health::Stamped<::health::Path>*> Snapshot::paths(totem::NodeId node) const {
+    return ::health::Timeline(facts.present).all<::health::Path>({facts.self, node});
 }
 
 int Snapshot::exit_status() const {

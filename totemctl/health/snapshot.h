@@ -35,8 +35,9 @@ struct Snapshot {
     ::health::Health health;
 
     // Null if the present state has no such event.
-    [[nodiscard]] const ::health::Event* peer(totem::NodeId node) const;
-    [[nodiscard]] std::vector<const ::health::Event*> paths(totem::NodeId node) const;
+    [[nodiscard]] const ::health::Stamped<::health::Peer>* peer(totem::NodeId node) const;
+    [[nodiscard]] std::vector<const ::health::Stamped<::health::Path>*> paths(
+        totem::NodeId node) const;
     // Of `pvecm status`: 0 with quorum, 2 without, and 1 if the ring daemon does not answer.
     [[nodiscard]] int exit_status() const;
 };

@@ -45,20 +45,18 @@ void run(fuzz::Bytes input) {
 // Real records, and the same with an event of each kind, by this node and by another.
 Buffers seeds() {
     const Buffer real = data_file("pvecm/totemd_records");
-    const Event last = decode_records(as_text(real))->events.back();
+    const Stamp last = decode_records(as_text(real))->events.back().stamp();
     Buffers all{real};
-    for (unsigned kind = 0; kind <= static_cast<unsigned>(Kind::kPeer); ++kind) {
-        Event event = last;
-        event.kind = static_cast<Kind>(kind);
-        event.what = "down";
-        event.in = event.out = "dead";
-        event.network = event.duration = event.heard = event.echoed = event.fresh = 1;
-        event.version = event.newer = event.loss_in = event.mtu_in = event.latency_us = 1;
-        event.left = event.failed = {NodeId{3}};
+    for (std::size_t kind = 0; kind < EventKinds::kCount; ++kind) {
+        const std::string line =
+            std::string(to_string(static_cast<Kind>(kind))) +
+            " 1 1 1 what=down in=dead out=dead network=1 duration=1 heard=1 echoed=1 fresh=1 "
+            "version=1 newer=1 loss_in=1 mtu_in=1 latency_us=1 left=3 failed=3 peer=";
+        Event event;
         Journal journal(NodeId{1});
         for (const auto& [node, peer] : {std::pair(1U, 3U), std::pair(3U, 1U)}) {
-            event.node = NodeId{node};
-            event.peer = NodeId{peer};
+            event = decode(line + std::to_string(peer) + '\n').front();
+            event.stamp() = {NodeId{node}, last.id, last.time};
             journal.add(event);
         }
         const std::string text = journal.text();
