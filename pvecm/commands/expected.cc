@@ -12,6 +12,7 @@
 #include <ostream>
 #include <string>
 
+#include "health/journal.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/commands/look.h"
 #include "pvecm/lowered_votes.h"
@@ -21,6 +22,30 @@
 namespace pvecm {
 
 namespace {
+
+// Whether this node is a keeper that stays out because the sleepers went on without it.
+bool was_taken_over(Context& context, const View& view) {
+    const auto keys = context.cluster.keys(std::string(health::kKeyPrefix));
+    const std::string present(health::kPresentKey);
+    if (!keys || !keys->contains(present)) {
+        return false;
+    }
+    return std::ranges::any_of(health::decode(keys->at(present)), [&](const health::Event& event) {
+        const auto* stale = event.as<health::StaleConfig>();
+        return stale != nullptr && stale->peer == view.self &&
+               (stale->mismatch == health::Mismatch::kTakeover ||
+                stale->hint == health::ConfigHint::kReplace);
+    });
+}
+
+constexpr const char* kTakenOverWarning =
+    "This keeper waits because the sleepers went on without it. With lowered expected votes it "
+    "starts its guests at once, even those that now run on another node.\n"
+    "When the two sides meet, the one that has changed /etc/pve less loses its changes, and that "
+    "is usually the sleepers. With cfsd, 'pvecm conflict restore' gets them back; pmxcfs loses "
+    "them.\n"
+    "To keep the sleepers' files instead, leave the votes as they are, and run the first command "
+    "that 'pvecm explain' prints here.\n";
 
 bool wants(Context& context, const View& view, std::uint32_t votes) {
     context.out
@@ -86,6 +111,9 @@ int run_expected(Context& context, const Values& values) {
     if (std::ranges::any_of(missing, [](const auto& node) { return node.own_votes.has_value(); })) {
         context.err << "The keeper is among them. Its files can replace these when it returns, so "
                        "run 'pvecm explain' here before you start it.\n";
+    }
+    if (was_taken_over(context, view)) {
+        context.err << kTakenOverWarning;
     }
     int exit_code = kDone;
     if (!values.flag("yes")) {

@@ -172,6 +172,23 @@ TEST_F(PvecmQuorum, ExpectedDoesNothingWithoutAYes) {
     EXPECT_TRUE(program.host.logged.empty());
 }
 
+TEST_F(PvecmQuorum, ExpectedOnAWaitingKeeperSaysWhoseChangesGo) {
+    program.cluster.view = view_of({1}, 3, 0xd);
+    const auto warns = [this](const std::string& fields) {
+        program.cluster.map["stats.diagnosis.present"] = "stale_config 1 0 1 " + fields + '\n';
+        EXPECT_EQ(program.run({"expected", "1"}, "no\n"), 255);
+        return program.err.find("usually the sleepers") != std::string::npos;
+    };
+    EXPECT_FALSE(warns("peer=2 via=1 what=rival text=replace"));
+    EXPECT_FALSE(warns("peer=1 via=2 what=rival text=copy"));
+    EXPECT_TRUE(warns("peer=1 via=2 what=rival text=replace"));
+    EXPECT_TRUE(warns("peer=1 via=2 what=takeover text=empty"));
+    EXPECT_FALSE(program.cluster.set_to);
+    EXPECT_EQ(program.run({"expected", "1", "-yes"}), 0);
+    EXPECT_EQ(program.cluster.set_to, 1U);
+    EXPECT_NE(program.err.find("'pvecm conflict restore'"), std::string::npos);
+}
+
 TEST_F(PvecmQuorum, ExpectedOfScripts) {
     program.cluster.view = view_of({1}, 3, 0xd);
     EXPECT_EQ(program.run({"expected", "1", "--yes"}), 0);
