@@ -30,6 +30,37 @@ std::uint64_t map_number(Context& context, const std::string& key) {
     return keys && keys->contains(key) ? parse_decimal(keys->at(key)).value_or(0) : 0;
 }
 
+// The keys that a ring daemon has in its map if it runs this file.
+MapKeys map_keys_of(const std::string& text) {
+    MapKeys keys;
+    if (const auto file = config::parse(text, "corosync.conf").draft) {
+        for (const config::Key& key : file->keys) {
+            keys[key.name] =
+                key.type == config::KeyType::kString ? key.text : std::to_string(key.number);
+        }
+    }
+    return keys;
+}
+
+// Whether the ring daemon sides with `text` on most of the keys in which it differs from `other`.
+bool runs_rather(Context& context, const std::string& text, const std::string& other) {
+    MapKeys these = map_keys_of(text);
+    MapKeys those = map_keys_of(other);
+    MapKeys all = these;
+    all.insert(those.begin(), those.end());
+    int lead = 0;
+    for (const auto& [name, ignored] : all) {
+        if (these[name] == those[name]) {
+            continue;
+        }
+        if (auto running = context.cluster.keys(name)) {
+            const std::string& value = (*running)[name];  // empty if it is absent, as in the files
+            lead += (value == these[name] ? 1 : 0) - (value == those[name] ? 1 : 0);
+        }
+    }
+    return lead > 0;
+}
+
 // A node that is added or removed moves all its votes.
 std::int64_t votes_moved(const config::ResolvedConfig& from, const config::ResolvedConfig& to) {
     std::map<totem::NodeId, std::int64_t> gains;
@@ -54,18 +85,21 @@ bool ConfigReview::needs_restart() const {
 }
 
 // After a refused reload, the ring daemon still runs with the file that cfsd has replaced. On a
-// full disk it runs the cluster's file from memory.
+// full disk it runs the cluster's file from memory. A file that was edited by hand may still have
+// the running version.
 std::string running_text(Context& context) {
     const std::string path = context.config.path();
     const std::uint64_t running = map_number(context, "totem.config_version");
+    std::string best;
     for (const std::string& candidate :
          {path, totem::host::backup_path(path, "cfsd"), context.shared_config_path}) {
         if (std::string text = text_or_empty(candidate);
-            running != 0 && running == version_of(text)) {
-            return text;
+            running != 0 && running == version_of(text) &&
+            (best.empty() || runs_rather(context, text, best))) {
+            best = std::move(text);
         }
     }
-    return text_or_empty(path);
+    return best.empty() ? text_or_empty(path) : best;
 }
 
 ConfigReview review_config(Context& context, const std::string& text,
@@ -110,12 +144,12 @@ ConfigReview review_for_restart(Context& context, const std::string& text,
     const config::Verdict verdict = examine_successor(context, {}, text, file_name);
     ConfigReview review{verdict.problems, verdict.warnings, false, {}};
     const std::string path = context.config.path();
-    const config::Verdict installed =
-        examine_for_cluster(candidate_of(context, text_or_empty(path), path), resolve_options());
-    review.compared = verdict.config && installed.config;
+    const config::Verdict running =
+        examine_for_cluster(candidate_of(context, running_text(context), path), resolve_options());
+    review.compared = verdict.config && running.config;
     if (review.compared) {
         review.comparison =
-            compare_configs({*installed.config, *installed.resolved}, *verdict.config,
+            compare_configs({*running.config, *running.resolved}, *verdict.config,
                             context.host.facts_for(*verdict.config), resolve_options(), {});
     }
     review.comparison.refusals.clear();

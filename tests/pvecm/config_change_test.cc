@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "pvecm/change/obstacle_text.h"
+#include "pvecm/change/report.h"
 #include "tests/pvecm/fakes.h"
 
 namespace pvecm_test {
@@ -55,6 +56,25 @@ TEST_F(PvecmConfigChange, ARefusalHasNoEmptyListOfMissingNodes) {
     using reconfig::change::Obstacle;
     EXPECT_EQ(pvecm::obstacle_text(context, {.kind = Obstacle::Kind::kNoQuorum}, {}, {}),
               "cluster not ready - no quorum?\nRepeat the command when the cluster has quorum");
+}
+
+TEST_F(PvecmConfigChange, AnEditThatIsNotLoadedIsComparedWithWhatRuns) {
+    const std::string edited = with("  secauth", "  token: 5000\n  secauth");
+    const auto expect_change = [this](const std::string& text, const std::string& line) {
+        for (const auto review : {pvecm::review_config, pvecm::review_for_restart}) {
+            const std::string report = pvecm::report_text({review(context, text, "file")}, false);
+            EXPECT_NE(report.find(line), std::string::npos) << report;
+        }
+    };
+    for (const std::string& path : {program.config.path(), shared}) {
+        write_file(path, edited);
+        program.cluster.map = {{"totem.config_version", "4"}};
+        expect_change(edited, "totem.token: added (5000)");
+        program.cluster.map["totem.token"] = "5000";
+        expect_change(edited, "No setting differs");
+        expect_change(kTwoNodes, "totem.token: removed (5000)");
+        write_file(path, kTwoNodes);
+    }
 }
 
 TEST_F(PvecmConfigChange, MayRemoveThisNode) {
