@@ -9,6 +9,7 @@
 // The sentences are patterns. %n stands for the nodes of the finding, %o for its other nodes, %e
 // for each of those, %d for its detail, %p for the path of corosync.conf and %t for the name of the
 // tool. [present|past] depends on the tense; in a command it means [with|without pvecm].
+// %N starts a sentence whose verb is singular: it stands for each of the nodes.
 // In `reading`, %n is its node, %v its value, %l its limit and %x its text; %V and %L are those
 // milliseconds in seconds.
 #pragma once

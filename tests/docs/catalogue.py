@@ -8,7 +8,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs/internals/findings.md"
 START = "<!-- tests/docs/catalogue.py writes the rest of this page. -->\n"
 ROW = re.compile(r'^(PROBLEM|VARIANT)\((k\w+), "([\w-]+)", k(\w+),(.*?)\)$(?!\n )', re.M | re.S)
-FIELDS = {"%n": "NODE", "%o": "OTHERS", "%e": "OTHERS", "%d": "...", "%t": "pvecm"}
+FIELDS = {"%n": "NODE", "%N": "NODE", "%o": "OTHERS", "%e": "OTHERS", "%d": "...", "%t": "pvecm"}
 PARTS = {"ring": "The ring and the network", "quorum": "Quorum and configuration", "files": "The files",
          "host": "The host"}
 

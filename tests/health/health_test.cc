@@ -150,7 +150,7 @@ TEST(Catalogue, EveryRowIsUniqueAndHasOnlyKnownFields) {
         const Problem row = problem_of(each.cause, each.variant);
         const std::string name = std::string(row.name).append("/").append(row.variant);
         EXPECT_TRUE(names.insert(name).second) << name;
-        EXPECT_EQ(unknown_fields(row.text, "noedt") + unknown_fields(row.advice, "noedt") +
+        EXPECT_EQ(unknown_fields(row.text, "nNoedt") + unknown_fields(row.advice, "noedt") +
                       unknown_fields(row.condition, "noedt") + unknown_fields(row.command, "p") +
                       unknown_fields(row.reading, "nvlxVL"),
                   "")

@@ -59,6 +59,29 @@ TEST(Explain, SaysWhyThereIsNoQuorum) {
     expect_in(program.out, {R"("cause": "wrong_key")", R"("heard_ms": 89900)"});
 }
 
+std::string explained(const std::string& present) {
+    Program program;
+    split(program);
+    program.cluster.map["stats.diagnosis.present"] = present;
+    EXPECT_EQ(program.run({"explain"}), 2);
+    return program.out;
+}
+
+TEST(Explain, DoesNotContrastEqualVersions) {
+    const std::string apart = "stale_config 1 0 1 peer=2 via=1 what=apart version=5 ";
+    expect_in(explained(apart + "newer=5 text=keeper\n"), {"pve2 told pve1 that it waits."});
+    expect_in(explained(apart + "newer=5\n"),
+              {"pve2 and pve1 both ran a corosync.conf with version 5."});
+    expect_in(explained(apart + "newer=6\n"), {"version 5, and pve1 version 6."});
+}
+
+TEST(Explain, GivesASingularVerbASingularSubject) {
+    const std::string removed = "stale_config 1 0 1 via=1 what=removed peer=";
+    expect_in(explained(removed + "4\n"), {"  node 4 was removed"});
+    expect_in(explained(removed + "4\n" + removed + "5\n"),
+              {"  Each of node 4 and node 5 was removed"});
+}
+
 // The file was written by totemd in format 1, and must stay readable.
 TEST(Explain, ReadsTheFileWhenTheDaemonIsDown) {
     Program program;

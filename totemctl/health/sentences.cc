@@ -74,6 +74,8 @@ std::string missing_votes_reason(const ::health::VoteFacts& votes) {
 std::string capitalized(std::string text) {
     if (text.starts_with("this node")) {
         text.front() = 'T';
+    } else if (text.starts_with("each of ")) {
+        text.front() = 'E';
     }
     return text;
 }
@@ -268,6 +270,13 @@ struct EventSentence {
             return "Since its start, " + peer + " has heard " + other +
                    " with lowered expected votes.";
         }
+        if (event.hint == ::health::ConfigHint::kKeeper) {
+            return when + peer + " told " + other + " that it waits.";
+        }
+        if (event.version == event.other_version) {
+            return when + peer + " and " + other + " both ran a corosync.conf with version " +
+                   number_text(event.version) + '.';
+        }
         return when + peer + " ran corosync.conf version " + number_text(event.version) + ", and " +
                other + " version " + number_text(event.other_version) + '.';
     }
@@ -362,10 +371,10 @@ std::string Sentences::filled(std::string_view pattern, const ::health::Finding&
         if (letter == 't' || letter == 'd') {
             return letter == 't' ? tool() : finding.detail;
         }
-        const bool first = (letter == 'n') != blames_other_end(finding);
+        const bool first = (letter == 'n' || letter == 'N') != blames_other_end(finding);
         const ::health::Nodes& nodes = first ? finding.nodes : finding.others;
-        return (letter == 'e' && nodes.size() > 1 ? "each of " : "") +
-               (nodes.empty() ? "the other nodes" : names(nodes));
+        const bool each = (letter == 'e' || letter == 'N') && nodes.size() > 1;
+        return (each ? "each of " : "") + (nodes.empty() ? "the other nodes" : names(nodes));
     };
     return capitalized(printable_path(::health::fill(pattern, tense == Tense::kPresent, field)));
 }
