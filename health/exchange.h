@@ -20,7 +20,7 @@ inline constexpr totem::group::ServiceId kDiagnosisService{33};
 class Exchange final : public totem::group::Service {
   public:
     static constexpr std::chrono::milliseconds kInterval{500};
-    // A node that joins gets this many events, and the last kLost event about itself.
+    // A node that joins gets this many events, and the last Lost event about itself.
     static constexpr std::size_t kRepeatedOnJoin = 16;
 
     // `journal` must outlive the service.

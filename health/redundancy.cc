@@ -200,15 +200,17 @@ void check_networks(const Facts& facts, std::vector<Finding>& warnings) {
 // With another member that reaches both ends, frames would take that way.
 bool is_only_relay(const Facts& facts, NodeId node) {
     const auto found = explain_problems(facts.records, {facts.members(), {}, facts.present});
+    std::vector<Event> events;
+    for (const Finding& finding : found) {
+        events.insert(events.end(), finding.evidence.begin(), finding.evidence.end());
+    }
     Nodes cut;
     bool relays = false;
-    for (const Finding& finding : found) {
-        for (const Event& event : finding.evidence) {
-            if (const auto* relay = event.as<Relay>()) {
-                insert(cut, relay->node);
-                insert(cut, relay->peer);
-                relays = relays || relay->via == node;
-            }
+    for (const Event& event : events) {
+        if (const auto* relay = event.as<Relay>()) {
+            insert(cut, relay->node);
+            insert(cut, relay->peer);
+            relays = relays || relay->via == node;
         }
     }
     return relays && std::ranges::all_of(facts.members(), [&](NodeId member) {
