@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "totem/api/vouched_clients.h"
 #include "totem/core/check.h"
 #include "totem/ipc/event_batch.h"
 #include "totemd/service_names.h"
@@ -21,6 +22,7 @@ ipc::ServiceEntry entry_of(group::ServiceId id) {
     if (id == group::ServiceId::kCpg) {
         entry.lane = ipc::Lane::kOrdered;
         entry.asks_for_batches = ipc::batch::is_asked_for;
+        entry.is_about_token = ipc::VouchedClients::is_about_token;
         entry.make_filter = [] { return std::make_unique<SharedBuffers>(); };
     }
     return entry;

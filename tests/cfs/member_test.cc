@@ -152,16 +152,31 @@ TEST_F(MemberTest, ANodeWhoseDaemonDropsAFrameWritesAgainAtOnce) {
 
 TEST_F(MemberTest, ReleasesTheTokenOnceItHasAnswered) {
     client_test::Daemon& daemon = ring.at(2);
-    const totem::Instant horizon = daemon.out.time - 1ms;
+    const totem::group::TokenVisit visit{daemon.out.time, 1ms};
     host(1).make("a");
     settle();
-    EXPECT_TRUE(daemon.cpg_door.await_answers(horizon, daemon.out));
+    EXPECT_TRUE(daemon.cpg_door.await_answers(visit, daemon.out));
     host(2).run();
-    EXPECT_TRUE(daemon.cpg_door.await_answers(horizon, daemon.out)) << "it has not read them";
+    EXPECT_TRUE(daemon.cpg_door.await_answers(visit, daemon.out)) << "it has not read them";
     host(2).wake(now);
     host(2).run();
     EXPECT_EQ(daemon.out.sent.size(), 1U);
-    EXPECT_FALSE(daemon.cpg_door.await_answers(horizon, daemon.out));
+    EXPECT_FALSE(daemon.cpg_door.await_answers(visit, daemon.out));
+}
+
+TEST_F(MemberTest, AFastRingWaitsForTheReportAndThenForTheCaller) {
+    const auto waits = [&](std::uint32_t node) {
+        client_test::Daemon& daemon = ring.at(node);
+        return daemon.cpg_door.await_answers({daemon.out.time + 1ms}, daemon.out).has_value();
+    };
+    const auto ticket = host(1).make("a");
+    settle();
+    EXPECT_FALSE(waits(1));
+    EXPECT_TRUE(waits(2)) << "before it has read the operation";
+    pass(5ms);
+    ASSERT_TRUE(host(1).done(ticket));
+    EXPECT_TRUE(waits(1));
+    EXPECT_FALSE(waits(2));
 }
 
 TEST_F(MemberTest, NoRoomAtTheDoorDelaysAndLosesNothing) {

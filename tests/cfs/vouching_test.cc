@@ -177,6 +177,38 @@ TEST(Vouching, TheTokenIsWantedForTheDiskAndForTheCallersNextOperation) {
     EXPECT_FALSE(cluster.replica(1).has_more_to_send());
 }
 
+TEST(Vouching, AReportIsAnnouncedUnlessTheDiskIsBehind) {
+    RunningCluster cluster;
+    cluster.node(3).disk_stuck = true;
+    cluster.make(1, "a");
+    cluster.settle();
+    EXPECT_EQ(cluster.replica(3).announcement().next, totem::client::Upcoming::kAnswer);
+    cluster.run(5ms);
+    cluster.make(1, "b");
+    cluster.settle();
+    EXPECT_EQ(cluster.replica(2).announcement().next, totem::client::Upcoming::kAnswer);
+    EXPECT_EQ(cluster.replica(3).announcement().next, totem::client::Upcoming::kNothing);
+}
+
+TEST(Vouching, ShownAloneIsReportedOnceAQuorumHasStoredOrAfterTenMilliseconds) {
+    for (const bool stores : {false, true}) {
+        RunningCluster cluster({.nodes = {1, 2, 3, 4, 5}});
+        for (const std::uint32_t id : cluster.options.nodes) {
+            cluster.node(id).disk_stuck = true;
+        }
+        const std::size_t before = cluster.multicasts;
+        const auto ticket = cluster.make(1, "a");
+        cluster.run(4ms);
+        EXPECT_EQ(cluster.multicasts - before, 5U) << "the operation, and four times received";
+        for (const std::uint32_t id : {1U, 2U, 3U}) {
+            cluster.node(id).disk_stuck = !stores;
+        }
+        cluster.run(stores ? 2ms : 7ms);
+        EXPECT_EQ(cluster.done(ticket), stores);
+        EXPECT_GE(cluster.multicasts - before, 9U);
+    }
+}
+
 // Node `writer` sends several writes that only the half `lost` receives, and its callers give up.
 // That half loses its power, and the other one writes once with the device.
 Site lose_a_half(const Ids& lost, const Ids& survivors, std::uint32_t writer) {

@@ -37,9 +37,6 @@ enum Request : std::uint32_t {
 };
 constexpr std::array<std::size_t, 13> kRequestBytes{168, 160, 40, 152, 16, 160, 24,
                                                     24,  16,  24, 24,  24, 56};
-// Quorate's own request, for a client that has joined with kFlagVouch. It has no reply.
-constexpr std::uint32_t kAnswered = 64;
-constexpr std::size_t kAnsweredBytes = 24;
 
 enum Reply : std::uint32_t {
     kJoinReply = 0,
@@ -118,8 +115,8 @@ bool CpgDoor::on_request(ConnectionId connection, std::span<const std::byte> byt
     }
     const RequestHeader header = read_request_header(bytes);
     const StructReader request(bytes);
-    if (header.id == kAnswered && at->second.vouched && request.has(0, kAnsweredBytes)) {
-        vouched_.answered(connection, request.u64(16));
+    if (at->second.vouched && VouchedClients::is_about_token(bytes)) {
+        vouched_.on_request(connection, bytes);
         return true;
     }
     if (header.id >= kRequestBytes.size() || !request.has(0, kRequestBytes.at(header.id))) {
@@ -132,6 +129,7 @@ bool CpgDoor::on_request(ConnectionId connection, std::span<const std::byte> byt
         return true;
     }
     if (header.id == kMcast) {
+        vouched_.sends(connection);
         return mcast(at->second, request, out);
     }
     if (header.id == kPartialMcast) {
@@ -327,10 +325,11 @@ void CpgDoor::on_group_message(const CpgMessage& message, Outbox& out) {
         return;
     }
     ClientMessage event = message_event(message);
+    const bool own = message.sender.node == service_.self();
     for (const ConnectionId connection : at->second) {
         event.connection = connection;
-        withheld_.pass(message.group, event, message.sender.node == service_.self(), out);
-        vouched_.delivered(connection, out.now());
+        withheld_.pass(message.group, event, own, out);
+        vouched_.delivered(connection, message.payload.bytes(), own, out.now());
     }
 }
 

@@ -32,8 +32,9 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
     void on_frame_dropped(NodeId sender, Outbox& out) override {
         vouched_.on_frame_dropped(sender, service_.table(), out);
     }
-    [[nodiscard]] std::optional<Instant> await_answers(Instant horizon, Outbox& out) override {
-        return vouched_.await_answers(horizon, out);
+    [[nodiscard]] std::optional<Instant> await_answers(const group::TokenVisit& visit,
+                                                       Outbox& out) override {
+        return vouched_.await_answers(visit, out);
     }
 
     // Whether a client has sent some parts of a message, and not yet the last.

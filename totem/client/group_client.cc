@@ -225,9 +225,8 @@ void GroupClient::pump_member(Instant now, Effects& out) {
         cpg_.message_out = true;
         cpg_.awaits = Awaits::kAcceptance;
         out.actions.emplace_back(Request{Door::kCpg, queue_.front().request});
-    } else if (order_.answered) {
-        // It is not repeated if it is not taken: the token's wait is over by then.
-        cpg_.request = cpg_answered(*std::exchange(order_.answered, std::nullopt));
+    } else if (auto about_token = order_.token.take()) {
+        cpg_.request = *std::move(about_token);
         request(cpg_, Awaits::kAcceptance, out);
     } else if (leave_asked_) {
         cpg_.leave_out = true;
@@ -250,6 +249,7 @@ void GroupClient::on(const Send& input, Instant /*now*/, Effects& out) {
     }
     queue_.push_back({input.tag, cpg_multicast(input.guarantee, input.message)});
     queue_bytes_ += queue_.back().request.size();
+    order_.token.on_own_message();
 }
 
 void GroupClient::on(const Forget& /*input*/, Instant /*now*/, Effects& out) {
@@ -262,7 +262,11 @@ void GroupClient::on(const Forget& /*input*/, Instant /*now*/, Effects& out) {
 }
 
 void GroupClient::on(const NothingMore& /*input*/, Instant /*now*/, Effects& /*out*/) {
-    order_.answered = std::max(order_.answered, std::exchange(order_.asked, std::nullopt));
+    order_.token.nothing_more();
+}
+
+void GroupClient::on(const Announcement& input, Instant /*now*/, Effects& /*out*/) {
+    order_.token.announce(input);
 }
 
 void GroupClient::on(const Leave& /*input*/, Instant /*now*/, Effects& out) {
@@ -419,6 +423,9 @@ void GroupClient::on_group_message(const GroupMessage& message, Effects& out) {
     if (!member_) {
         return;
     }
+    if (message.sender.node != self_.node) {
+        order_.token.on_message_of_other_node(message.bytes);
+    }
     Message news{message.sender, message.bytes, std::nullopt, order_.vouching};
     if (message.sender == self_ && accepted_.empty()) {
         settle_front();  // delivered before the host said that it was accepted
@@ -432,11 +439,10 @@ void GroupClient::on_group_message(const GroupMessage& message, Effects& out) {
 
 void GroupClient::on_order_news(const OrderNews& news, Effects& out) {
     order_.offered = true;
+    order_.token.on_news(news);
     if (news.kind == OrderNews::Kind::kFrameDropped) {
         out.news.emplace_back(MessagesMissed{});
-    } else if (news.kind == OrderNews::Kind::kTokenWaits) {
-        order_.asked = news.messages;
-    } else {
+    } else if (news.kind != OrderNews::Kind::kTokenWaits) {
         order_.vouching = news.kind == OrderNews::Kind::kVouching;
     }
 }

@@ -33,6 +33,7 @@
 #include <vector>
 
 #include "totem/client/messages.h"
+#include "totem/client/token_requests.h"
 #include "totem/core/types.h"
 
 namespace totem::client {
@@ -82,7 +83,7 @@ struct NothingMore {};
 struct Wake {};
 
 using Input = std::variant<Open, Connected, ConnectFailed, Disconnected, Accepted, NotTaken, Reply,
-                           Event, Send, Leave, Forget, NothingMore, Wake>;
+                           Event, Send, Leave, Forget, NothingMore, Announcement, Wake>;
 
 // ---- effects ------------------------------------------------------------------------------------
 
@@ -207,7 +208,11 @@ class GroupClient {
     // The daemon heeds the option `vouched`. This is known before Joined.
     [[nodiscard]] bool daemon_vouches() const noexcept { return order_.offered; }
     // The token waits for this client's answers to the messages so far.
-    [[nodiscard]] bool token_waits() const noexcept { return order_.asked.has_value(); }
+    [[nodiscard]] bool token_waits() const noexcept { return order_.token.token_waits(); }
+    // Whether this input would tell the daemon anything.
+    [[nodiscard]] bool is_news(Announcement input) const noexcept {
+        return order_.token.is_news(input);
+    }
 
   private:
     enum class Stage : std::uint8_t {
@@ -242,8 +247,7 @@ class GroupClient {
     struct Order {
         bool offered = false;
         bool vouching = false;
-        std::optional<std::uint64_t> asked;     // of the last kTokenWaits, until NothingMore
-        std::optional<std::uint64_t> answered;  // the same from then on, until it is sent
+        TokenRequests token;
     };
 
     void on(const Open& input, Instant now, Effects& out);
@@ -258,6 +262,7 @@ class GroupClient {
     void on(const Leave& input, Instant now, Effects& out);
     void on(const Forget& input, Instant now, Effects& out);
     void on(const NothingMore& input, Instant now, Effects& out);
+    void on(const Announcement& input, Instant now, Effects& out);
     void on(const Wake& input, Instant now, Effects& out);
 
     [[nodiscard]] Link& link(Door door) { return door == Door::kCpg ? cpg_ : quorum_link_; }

@@ -67,6 +67,21 @@ enum class InitialRing : std::uint8_t { kNotWanted, kWanted };
 [[nodiscard]] Bytes cpg_membership_get(std::string_view group);
 // The reply to OrderNews::Kind::kTokenWaits: nothing more follows from so many messages.
 [[nodiscard]] Bytes cpg_answered(std::uint64_t messages);
+// A message that is about to be sent, and worth a short wait of a fast ring's token.
+enum class Upcoming : std::uint32_t {
+    kNothing,
+    kAnswer,
+    kNextQuestion,
+    kAfterAnswers,  // nothing yet; any message of another node makes it kAnswer
+};
+struct Announcement {
+    Upcoming next = Upcoming::kNothing;  // until the client's next message
+    // The first four bytes of the other nodes' messages that the client always answers; 0: none.
+    std::uint32_t question = 0;
+    friend bool operator==(const Announcement&, const Announcement&) = default;
+};
+// Only for a daemon that says OrderNews::takes_announcements.
+[[nodiscard]] Bytes cpg_announce(Announcement announcement);
 // Whether the daemon replies to this request.
 [[nodiscard]] bool cpg_has_reply(ByteView request);
 [[nodiscard]] Bytes cpg_local_get();
@@ -184,6 +199,7 @@ struct OrderNews {
     enum class Kind : std::uint32_t { kVouching = 1, kNotVouching, kFrameDropped, kTokenWaits };
     Kind kind{};
     std::uint64_t messages = 0;  // delivered to this client since its join
+    bool takes_announcements = false;
 };
 using CpgEvent =
     std::variant<GroupMembership, GroupMessage, GroupMessagePart, RingMembership, OrderNews>;

@@ -122,7 +122,8 @@ Decoded<CpgEvent> decode_order_news(ByteView event) {
         kind > OrderNews::Kind::kTokenWaits) {
         return Unexpected<Malformed>{"news of the order too short, or of an unknown kind"};
     }
-    return CpgEvent{OrderNews{kind, field<std::uint64_t>(event, 32)}};
+    return CpgEvent{
+        OrderNews{kind, field<std::uint64_t>(event, 32), (u32_field(event, 28) & 1U) != 0}};
 }
 
 // The reply is a whole one, of at least `bytes`, and says OK.

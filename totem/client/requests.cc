@@ -9,6 +9,7 @@ constexpr std::size_t kRequestHeaderBytes = 16;
 constexpr std::size_t kKeyMax = 255;
 constexpr std::uint32_t kCpgMulticast = 2;
 constexpr std::uint32_t kCpgAnswered = 64;
+constexpr std::uint32_t kCpgAnnounce = 65;
 constexpr std::uint32_t kCpgFlagVouch = 0x200;
 
 Bytes request(std::uint32_t id, std::size_t size) {
@@ -87,9 +88,15 @@ Bytes cpg_answered(std::uint64_t messages) {
     return bytes;
 }
 
+Bytes cpg_announce(Announcement announcement) {
+    Bytes bytes = request_with_number(kCpgAnnounce, static_cast<std::uint32_t>(announcement.next));
+    set_field(bytes, 20, announcement.question);
+    return bytes;
+}
+
 bool cpg_has_reply(ByteView request) {
     const std::uint32_t id = u32_field(request, 0);
-    return id != kCpgMulticast && id != kCpgAnswered;
+    return id != kCpgMulticast && id != kCpgAnswered && id != kCpgAnnounce;
 }
 
 Bytes cpg_local_get() { return request(4, kRequestHeaderBytes); }

@@ -93,10 +93,10 @@ void GroupLayer::set_vouching(bool vouching) {
     }
 }
 
-std::optional<Instant> GroupLayer::await_answers(Instant horizon) {
+std::optional<Instant> GroupLayer::await_answers(const TokenVisit& visit) {
     std::optional<Instant> last;
     for (Door* door : doors_) {
-        last = std::max(last, door->await_answers(horizon, outbox_));
+        last = std::max(last, door->await_answers(visit, outbox_));
     }
     return last;
 }

@@ -69,7 +69,7 @@ class GroupLayer {
     [[nodiscard]] bool request(const ClientRequest& request);
     void host_reply(const HostReply& reply);
     // As Door::await_answers(), of all doors.
-    [[nodiscard]] std::optional<Instant> await_answers(Instant horizon);
+    [[nodiscard]] std::optional<Instant> await_answers(const TokenVisit& visit);
 
     [[nodiscard]] MessageSource& source() noexcept { return packer_; }
     [[nodiscard]] std::optional<Instant> wake_at() const { return multiplexer_.wake_at(); }

@@ -19,6 +19,7 @@
 #include "totem/core/effects.h"
 #include "totem/core/frame.h"
 #include "totem/core/types.h"
+#include "totem/group/token_visit.h"
 #include "totem/link/grant.h"
 #include "totem/link/side_quorum.h"
 
@@ -239,9 +240,8 @@ class Door {
     virtual void on_vouching(bool /*vouching*/, Outbox& /*out*/) {}
     // The reassembly has dropped a frame here, whose messages the other nodes may deliver.
     virtual void on_frame_dropped(NodeId /*sender*/, Outbox& /*out*/) {}
-    // The token waits. Tells that to the clients that may still answer a message delivered after
-    // `horizon`, and returns the time of the last such delivery. Absent: there is none.
-    [[nodiscard]] virtual std::optional<Instant> await_answers(Instant /*horizon*/,
+    // The token is here. Returns until when a client's message is worth waiting for, if any is.
+    [[nodiscard]] virtual std::optional<Instant> await_answers(const TokenVisit& /*visit*/,
                                                                Outbox& /*out*/) {
         return std::nullopt;
     }

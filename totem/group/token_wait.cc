@@ -8,10 +8,11 @@ namespace totem::group {
 
 namespace {
 
-// A client cannot answer in less, and one that needs more has a slow disk.
+// A client cannot answer in less.
 constexpr std::chrono::milliseconds kAnswerWaitMin{1};
-constexpr std::chrono::milliseconds kAnswerWaitMax{20};
-// The waits of all members together take at most these fractions.
+// In one visit of a fast ring, since other members may have something to send.
+constexpr std::chrono::milliseconds kAnnouncedWaitMax{2};
+// The waits of all members together take at most these fractions; the first on a slow ring.
 constexpr Duration::rep kRotationPerWaits = 2;
 constexpr Duration::rep kTimeoutPerWaits = 8;
 // A ring that carries more in a rotation is slow because of its load, and gains nothing.
@@ -29,19 +30,22 @@ std::optional<TokenWait::Token> TokenWait::receive(Instant now, Token token, Dur
     // The shorter of two rotations, since one alone may have had a lost token in it.
     const Duration last = passed_at_ ? now - *passed_at_ : rotation_;
     const Duration rotation = std::min(last, std::exchange(rotation_, last));
-    longest_ = std::min<Duration>({rotation / (kRotationPerWaits * members_),
-                                   timeout / (kTimeoutPerWaits * members_), kAnswerWaitMax});
+    const Duration limit =
+        std::min<Duration>(timeout / (kTimeoutPerWaits * members_), kAnswerWaitMax);
+    const Duration share = std::min(rotation / (kRotationPerWaits * members_), limit);
+    const bool slow = share >= kAnswerWaitMin;
     const Duration::rep frames = token.name.seq - passed_.seq;
-    if (longest_ < kAnswerWaitMin || frames > kFramesPerMember * members_) {
+    if (frames > kFramesPerMember * members_ || (token.repairs && !slow)) {
         return token;
     }
     waiting_ = std::move(token);
-    deadline_ = now + longest_;
+    visit_ = {now, slow ? share : Duration::zero()};
+    deadline_ = now + (slow ? share : std::min<Duration>(limit, kAnnouncedWaitMax));
     return std::nullopt;
 }
 
-std::optional<TokenWait::Token> TokenWait::follow(Instant now, std::optional<Instant> unanswered) {
-    deadline_ = std::min(deadline_, unanswered ? *unanswered + longest_ : now);
+std::optional<TokenWait::Token> TokenWait::follow(Instant now, std::optional<Instant> wanted) {
+    deadline_ = std::min(deadline_, wanted.value_or(now));
     return now < deadline_ ? std::nullopt : std::exchange(waiting_, std::nullopt);
 }
 

@@ -1,7 +1,8 @@
-// TokenWait: on a slow ring, keeps the token from the ring while a client answers a delivery.
+// TokenWait: keeps the token from the ring while a client answers a delivery.
 //
-// A token arrives right behind its messages. An answer would miss it by a moment, and then wait for
-// a whole rotation. See docs/internals/link-layer.md, "A slow ring".
+// A token arrives right behind its messages. On a slow ring, an answer would miss it by a moment,
+// and then wait for a whole rotation. On a fast one, the token would wake every daemon many times
+// meanwhile. See docs/internals/link-layer.md, "Waiting for an answer".
 #pragma once
 
 #include <cstddef>
@@ -9,6 +10,7 @@
 
 #include "totem/core/codec.h"
 #include "totem/core/effects.h"
+#include "totem/group/token_visit.h"
 #include "totem/link/token_flow.h"
 
 namespace totem::group {
@@ -19,6 +21,7 @@ class TokenWait {
         Received frame;
         link::SentToken name;
         Seq aru{};
+        bool repairs = false;  // it asks for retransmissions
     };
 
     void on_ring(std::size_t members) noexcept { members_ = static_cast<Duration::rep>(members); }
@@ -26,11 +29,9 @@ class TokenWait {
     // A token has arrived; `timeout` is the ring's token timeout. Returns it, unless it may have to
     // wait or is a copy of the one that waits. The owner then calls follow().
     [[nodiscard]] std::optional<Token> receive(Instant now, Token token, Duration timeout);
-    // Only the answers to later deliveries are worth waiting for.
-    [[nodiscard]] Instant horizon(Instant now) const noexcept { return now - longest_; }
-    // `unanswered`: the last such delivery that a client may still answer. Returns the token that
-    // has waited, once its wait is over.
-    [[nodiscard]] std::optional<Token> follow(Instant now, std::optional<Instant> unanswered);
+    [[nodiscard]] const TokenVisit& visit() const noexcept { return visit_; }
+    // `wanted`: as Door::await_answers(). Returns the token that has waited, once its wait is over.
+    [[nodiscard]] std::optional<Token> follow(Instant now, std::optional<Instant> wanted);
     // The ring has accepted the token. `rests`: the representative may now hold it.
     void passed(Instant now, const link::SentToken& token, bool rests) noexcept;
 
@@ -44,7 +45,7 @@ class TokenWait {
     link::SentToken passed_;            // the last token that the ring has accepted, as it arrived
     std::optional<Instant> passed_at_;  // absent: its next rotation may include a hold
     Duration rotation_{};               // the last one without a hold
-    Duration longest_{};                // of the wait for one delivery
+    TokenVisit visit_;
     std::optional<Token> waiting_;
     Instant deadline_{};  // of `waiting_`; it only moves earlier
 };

@@ -28,9 +28,7 @@ void ClientsThread::request(qb_ipcs_connection_t* handle, std::span<const std::b
     }
     if (!post_request(*connection, bytes)) {
         doom(*connection, kTookMemory);
-        return;
     }
-    count_unanswered(*connection);
 }
 
 // Input for Streaming: how many ordered requests one client has sent since its last answer.
@@ -47,12 +45,18 @@ void ClientsThread::count_unanswered(Connection& connection) {
 // False: the memory that is shared with the client is gone.
 bool ClientsThread::post_request(Connection& connection, std::span<const std::byte> bytes) {
     bool filtered = false;
+    bool streams = false;
     const auto asks = connection.door->asks_for_batches;
+    const auto about_token = connection.door->is_about_token;
     if (!survives([&] {
             filtered = connection.filter && connection.filter->concerns(bytes);
             connection.batches = connection.batches || (asks != nullptr && asks(bytes));
+            streams = about_token == nullptr || !about_token(bytes);
         })) {
         return false;
+    }
+    if (streams) {
+        count_unanswered(connection);
     }
     if (!filtered) {
         return post(connection.door->lane, connection.head_of(RecordHead::Kind::kRequest), bytes);

@@ -55,6 +55,8 @@ struct ServiceEntry {
     std::function<bool(std::uint32_t uid, std::uint32_t gid)> admits{};
     // Whether a request asks for events in batches (event_batch.h). As RequestFilter::concerns.
     bool (*asks_for_batches)(std::span<const std::byte> request) = nullptr;
+    // Whether a request only steers the token, and so is no sign of streaming.h. Likewise.
+    bool (*is_about_token)(std::span<const std::byte> request) = nullptr;
 };
 
 using ServiceTable = std::vector<ServiceEntry>;

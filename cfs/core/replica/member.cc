@@ -89,6 +89,11 @@ void Member::finish(Instant now, MemberEffects& out) {
     if (client_.token_waits() && heard_.empty() && !replica_.has_more_to_send()) {
         drive(now, client::NothingMore{}, out);
     }
+    if (heard_.empty()) {
+        if (const auto announcement = replica_.announcement(); client_.is_news(announcement)) {
+            drive(now, announcement, out);
+        }
+    }
     out.wake_at = heard_.empty() ? client_wake_ : now;
     if (replica_wake_ && (!out.wake_at || *replica_wake_ < *out.wake_at)) {
         out.wake_at = replica_wake_;

@@ -120,6 +120,9 @@ struct Choose {
 using Message =
     std::variant<Hello, Propose, Promised, Operate, Progress, Conflict, Transfer, Choose>;
 
+// The first four bytes of every Operate.
+inline constexpr std::uint32_t kOperateHead = kMessageFormat | 4U << 8U;
+
 [[nodiscard]] std::vector<std::byte> encode(const Message& message);
 // Views in the result point into `bytes`.
 [[nodiscard]] totem::Result<Message, DecodeError> decode_message(Bytes bytes);

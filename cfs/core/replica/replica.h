@@ -347,6 +347,8 @@ class Replica {
     [[nodiscard]] std::uint64_t durable_version() const noexcept;
     // The last step has left a message that is about to follow, and worth keeping the token for.
     [[nodiscard]] bool has_more_to_send() const;
+    // The same for a fast ring, where less is worth a wait.
+    [[nodiscard]] totem::client::Announcement announcement() const;
     // The first invariant that any step has broken, with the state at that time.
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
     // For checkers and tests.

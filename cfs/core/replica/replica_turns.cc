@@ -58,6 +58,13 @@ bool Turns::sufficient_without(NodeId node, std::uint64_t received) const {
     return voting_.sufficient(others);
 }
 
+bool Turns::sufficient_with(NodeId node, std::uint64_t durable) const {
+    std::vector<NodeId> nodes = synced();
+    std::erase_if(
+        nodes, [&](NodeId other) { return other != node && members_.at(other).durable < durable; });
+    return voting_.sufficient(nodes);
+}
+
 void Turns::receive(const OperationId& id, Bytes operation) {
     ++received_;
     chain_ = chained(chain_, id);

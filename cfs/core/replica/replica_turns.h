@@ -46,6 +46,8 @@ class Turns {
     // Whether the other members that are not lagging, and have received so much, are a replica
     // quorum.
     [[nodiscard]] bool sufficient_without(NodeId node, std::uint64_t received) const;
+    // Whether `node` and the members that have stored so much are a replica quorum.
+    [[nodiscard]] bool sufficient_with(NodeId node, std::uint64_t durable) const;
 
     // The next turn.
     void receive(const OperationId& id, Bytes operation);

@@ -8,6 +8,7 @@
 #include "tests/totem/group/layer_bus.h"
 #include "totem/api/cpg_door.h"
 #include "totem/client/messages.h"
+#include "totem/client/token_requests.h"
 
 namespace vouching_test {
 
@@ -55,11 +56,19 @@ class Group {
         bus.passes = nullptr;
         bus.settle();
     }
-    bool token_waits(milliseconds longest) {
-        bool waits = false;
+    // How long node 1's client wants a token that arrives now; by default that of a fast ring.
+    totem::Duration wanted(milliseconds per_delivery = {}) {
+        std::optional<totem::Instant> until;
         BusNode& at = bus.node(1);
-        bus.step(at, [&] { waits = at.layer.await_answers(bus.now - longest).has_value(); });
-        return waits;
+        bus.step(at, [&] { until = at.layer.await_answers({bus.now, per_delivery}); });
+        return until.value_or(bus.now) - bus.now;
+    }
+    bool token_waits(milliseconds longest) { return wanted(longest) != milliseconds{0}; }
+    void announce(client::Upcoming next) { request(1, client::cpg_announce({next, 0x07070707})); }
+    void ask(std::uint32_t node) {
+        request(node,
+                client::cpg_multicast(totem::Guarantee::kAgreed, client::Bytes(10, std::byte{7})));
+        bus.settle();
     }
     // To node 1's client since the last call, without changes of the group.
     std::string told() { return std::exchange(told_, {}); }
@@ -167,6 +176,66 @@ TEST(Vouching, TheTokenWaitsUntilTheLastMessageIsAnsweredOrOld) {
     group.bus.advance(kLongest);
     EXPECT_FALSE(group.token_waits(kLongest));
     EXPECT_EQ(group.told(), "message ");
+}
+
+TEST(Vouching, AFastRingWaitsForAnAnnouncedMessageUntilItComesOrIsWithdrawn) {
+    Group group;
+    group.announce(client::Upcoming::kAnswer);
+    EXPECT_EQ(group.wanted(), totem::group::kAnswerWaitMax);
+    group.send(1);
+    EXPECT_EQ(group.wanted(), milliseconds{0});
+    group.announce(client::Upcoming::kNextQuestion);
+    EXPECT_EQ(group.wanted(), milliseconds{1});
+    group.announce(client::Upcoming::kNothing);
+    EXPECT_EQ(group.wanted(), milliseconds{0});
+    EXPECT_EQ(group.told(), "vouching ");
+}
+
+TEST(Vouching, OnlyAnotherNodesQuestionAnnouncesAnAnswerAndItsOwnTokenGoesOn) {
+    Group group;
+    group.announce(client::Upcoming::kNothing);
+    group.send(2);
+    group.send(2, 1);
+    group.ask(1);
+    group.bus.advance(milliseconds{1});
+    EXPECT_EQ(group.wanted(), milliseconds{0});
+    group.ask(2);
+    EXPECT_EQ(group.wanted(), milliseconds{0});
+    group.bus.advance(milliseconds{1});
+    EXPECT_EQ(group.wanted(), totem::group::kAnswerWaitMax);
+}
+
+TEST(Vouching, TheTokenThatBringsAnswersWaitsForTheClientThatAwaitsThem) {
+    Group group;
+    group.send(1);
+    group.announce(client::Upcoming::kAfterAnswers);
+    group.bus.settle();
+    EXPECT_EQ(group.wanted(), milliseconds{0});
+    group.send(2);
+    group.bus.settle();
+    EXPECT_EQ(group.wanted(), totem::group::kAnswerWaitMax);
+}
+
+TEST(Vouching, AFastRingWaitsOnlyOnceForAClientThatHangs) {
+    Group group;
+    group.announce(client::Upcoming::kNothing);
+    totem::Duration waited{};
+    for (int i = 0; i < 5; ++i) {
+        group.ask(2);
+        group.bus.advance(totem::group::kAnswerWaitMax);
+        waited += group.wanted();
+    }
+    EXPECT_EQ(waited, totem::group::kAnswerWaitMax);
+}
+
+TEST(Vouching, ADaemonThatDoesNotSayThatItTakesAnnouncementsGetsNone) {
+    for (const bool takes : {false, true}) {
+        client::TokenRequests requests;
+        requests.on_news({client::OrderNews::Kind::kVouching, 0, takes});
+        requests.announce({client::Upcoming::kAnswer});
+        EXPECT_EQ(requests.take().has_value(), takes);
+        EXPECT_FALSE(requests.take());
+    }
 }
 
 }  // namespace vouching_test

@@ -2,6 +2,7 @@
 #include "totem/group/token_wait.h"
 
 #include <chrono>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -30,12 +31,13 @@ class Member {
         name.token_seq = name.token_seq + 4;
         return receive();
     }
-    bool receive() { return !wait.receive(now, {{}, name}, timeout_); }
+    bool receive() { return !wait.receive(now, {{}, name, {}, repairs}, timeout_); }
     // How long the token waits for a client that got a message `age` before it, and never answers.
     Duration visit(std::optional<Duration> age, std::uint32_t frames = 1, bool rests = false) {
         const bool kept = arrive(frames);
         const Instant arrived = now;
-        const auto unanswered = age ? std::optional(now - *age) : std::nullopt;
+        const auto unanswered =
+            age ? std::optional(now - *age + wait.visit().per_delivery) : std::nullopt;
         while (kept && !wait.follow(now, unanswered)) {
             now = *wait.deadline();
         }
@@ -46,6 +48,7 @@ class Member {
     totem::group::TokenWait wait;
     totem::link::SentToken name{{totem::NodeId{1}, 4}, {}, {}};
     Instant now{};
+    bool repairs = false;
 
   private:
     Duration rotation_;
@@ -67,10 +70,24 @@ TEST(TokenWait, HasLimits) {
     EXPECT_EQ(Member(40ms).visit(0ms, 13), 0ms);
 }
 
+TEST(TokenWait, AFastRingWaitsBrieflyUnlessItIsBusyOrRepairs) {
+    for (const auto& [timeout, longest] : {std::pair{3000ms, 2ms}, std::pair{32ms, 1ms}}) {
+        Member member(1ms, timeout);
+        ASSERT_TRUE(member.arrive());
+        EXPECT_FALSE(member.wait.visit().on_slow_ring());
+        EXPECT_FALSE(member.wait.follow(member.now, member.now + 1s));
+        EXPECT_EQ(member.wait.deadline(), member.now + longest);
+    }
+    EXPECT_FALSE(Member(1ms).arrive(13));
+    Member lossy(1ms);
+    lossy.repairs = true;
+    EXPECT_FALSE(lossy.arrive());
+}
+
 TEST(TokenWait, EndsWithTheAnswerAndIsNotExtended) {
     Member member(40ms);
     ASSERT_TRUE(member.arrive());
-    EXPECT_FALSE(member.wait.follow(member.now + 4ms, member.now + 4ms));
+    EXPECT_FALSE(member.wait.follow(member.now + 4ms, member.now + 9ms));
     EXPECT_EQ(member.wait.deadline(), member.now + 5ms);
     EXPECT_TRUE(member.wait.follow(member.now + 4ms, std::nullopt));
     EXPECT_FALSE(member.wait.deadline());
