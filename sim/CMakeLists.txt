@@ -58,7 +58,7 @@ quorate_shell(sim_checkers
     checkers/file_model.cc checkers/file_sides.cc checkers/groups.cc checkers/message_order.cc
     checkers/file_replies.cc checkers/path_use.cc checkers/service.cc checkers/unsaved_changes.cc
     checkers/path_health.cc checkers/property_names.cc checkers/quorum.cc checkers/quorum_coverage.cc
-    checkers/rotation.cc checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
+    checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
     checkers/virtual_synchrony.cc checkers/config_convergence.cc
     checkers/lease.cc checkers/config_reloads.cc checkers/config_installs.cc checkers/booting_keepers.cc
     ${property_rows_source}

@@ -46,10 +46,7 @@ void OwnFile::load(const Setup& setup) {
         origin_ = {};
     }
     if (file != own_.file) {
-        rolled_back_ = origin_.confirmed && origin_.confirmed->file.version > file.version;
-        if (rolled_back_) {
-            origin_.confirmed.reset();
-        }
+        follow_rollback(file);
         take_forks(forks_behind(file, origin_.forks));
         const bool succeeds = own_.file.version < file.version;
         predecessor_ = succeeds && own_.is_edited() ? std::optional(before) : std::nullopt;
@@ -78,6 +75,21 @@ void OwnFile::load(const Setup& setup) {
     update_standing();
 }
 
+// cfsd may bring a restored host's file forward again. Without its record, the node could not show
+// that this file succeeds the one that the others have confirmed.
+void OwnFile::follow_rollback(const FileId& file) {
+    rolled_back_ = origin_.confirmed && origin_.confirmed->file.version > file.version;
+    if (rolled_back_) {
+        before_rollback_ = std::exchange(origin_.confirmed, std::nullopt);
+    }
+    if (!before_rollback_ || !origin_.forks.empty() ||
+        before_rollback_->cluster != running_.cluster) {
+        before_rollback_.reset();
+    } else if (before_rollback_->file.version < file.version) {
+        origin_.confirmed = std::exchange(before_rollback_, std::nullopt);
+    }
+}
+
 // Forced edits belong to one fork until a file is confirmed.
 void OwnFile::force(const Confirmed& base) {
     std::vector<Fork>& forks = origin_.forks;
@@ -93,6 +105,7 @@ void OwnFile::keep(const Confirmed& record) {
     TOTEM_CHECK(record.file.version <= own_.file.version);
     origin_.confirmed = record;
     predecessor_.reset();
+    before_rollback_.reset();
 }
 
 void OwnFile::take_forks(std::vector<Fork> forks) {

@@ -29,6 +29,7 @@ class OwnFile {
     friend bool operator==(const OwnFile&, const OwnFile&) = default;
 
   private:
+    void follow_rollback(const FileId& file);
     void force(const Confirmed& base);
     void keep(const Confirmed& record);
     void take_forks(std::vector<Fork> forks);
@@ -47,6 +48,8 @@ class OwnFile {
     bool loaded_in_majority_ = false;  // see Candidate
     bool had_majority_ = false;        // since the start
     bool rolled_back_ = false;         // the running file is older than one that was confirmed
+    // The confirmed file that a rollback has put aside. It counts again for a later file.
+    std::optional<Confirmed> before_rollback_;
     // It has started with a stored origin, as a new disk does not, and has had no quorum since.
     bool returning_ = !origin_.seen.empty();
     NodeId taken_over_by_ = kNoNode;

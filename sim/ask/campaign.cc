@@ -19,7 +19,9 @@ Json tally_json(const Tally& tally) {
         for (const auto& [cause, count] : occasions.excused) {
             excused[std::string(cause)] = count;
         }
-        properties[std::string(property)] = {{"checked", occasions.checked}, {"excused", excused}};
+        properties[std::string(property)] = {{"checked", occasions.checked},
+                                             {"excused", excused},
+                                             {"missed_seeds", occasions.missed}};
     }
     return properties;
 }

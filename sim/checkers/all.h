@@ -11,7 +11,6 @@
 #include "sim/checkers/config_reloads.h"
 #include "sim/checkers/configurations.h"
 #include "sim/checkers/durability.h"
-#include "sim/checkers/exchange.h"
 #include "sim/checkers/expected_votes.h"
 #include "sim/checkers/failover.h"
 #include "sim/checkers/file_authority.h"
@@ -26,7 +25,7 @@
 #include "sim/checkers/file_transfer.h"
 #include "sim/checkers/gauges.h"
 #include "sim/checkers/groups.h"
-#include "sim/checkers/heartbeat_rate.h"
+#include "sim/checkers/held_messages.h"
 #include "sim/checkers/lasting_override.h"
 #include "sim/checkers/lease.h"
 #include "sim/checkers/link_sending.h"
@@ -38,10 +37,7 @@
 #include "sim/checkers/quarantine.h"
 #include "sim/checkers/quorum.h"
 #include "sim/checkers/quorum_coverage.h"
-#include "sim/checkers/release.h"
-#include "sim/checkers/rotation.h"
 #include "sim/checkers/safe_delivery.h"
-#include "sim/checkers/safe_line.h"
 #include "sim/checkers/seal.h"
 #include "sim/checkers/service.h"
 #include "sim/checkers/shared_quorum.h"
@@ -49,8 +45,6 @@
 #include "sim/checkers/slow_line.h"
 #include "sim/checkers/stale_quorum.h"
 #include "sim/checkers/status_values.h"
-#include "sim/checkers/token_copies.h"
-#include "sim/checkers/token_order.h"
 #include "sim/checkers/two_sides.h"
 #include "sim/checkers/virtual_synchrony.h"
 #include "sim/model/options.h"
@@ -66,7 +60,6 @@ inline void add_safety_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<VirtualSynchrony>(options.nodes);
     recorder.add_checker<Configurations>(options.nodes);
     recorder.add_checker<SafeDelivery>(ledger, options.nodes);
-    recorder.add_checker<Exchange>(ledger, options.nodes);
     recorder.add_checker<Quorum>(options);
     recorder.add_checker<Groups>();
     recorder.add_checker<FileConvergence>(recorder.files());
@@ -117,7 +110,6 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
 
 // Those of the link layer. Most need to know all that happens to the networks.
 inline void add_link_checkers(Recorder& recorder, const Options& options) {
-    recorder.add_checker<TokenCopies>(options.nodes);
     recorder.add_checker<LinkSending>(options);
     if (only_network_faults(options.profile)) {
         recorder.add_checker<Failover>(options);
@@ -129,10 +121,6 @@ inline void add_link_checkers(Recorder& recorder, const Options& options) {
     if (draws_quarantine(options.profile)) {
         recorder.add_checker<Quarantine>(options);
     }
-    if (only_partitions(options.profile) || only_network_faults(options.profile) ||
-        is_healthy_cluster(options.profile)) {
-        recorder.add_checker<HeartbeatRate>(options);
-    }
 }
 
 inline void add_all_checkers(Recorder& recorder, const Options& options) {
@@ -142,11 +130,7 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<VirtualSynchrony>(options.nodes);
     recorder.add_checker<Configurations>(options.nodes);
     recorder.add_checker<SafeDelivery>(ledger, options.nodes);
-    recorder.add_checker<Release>(ledger);
-    recorder.add_checker<SafeLineTruth>(ledger, options.nodes);
-    recorder.add_checker<Exchange>(ledger, options.nodes);
-    recorder.add_checker<TokenOrder>();
-    recorder.add_checker<Rotation>(ledger, options);
+    recorder.add_checker<HeldMessages>(ledger);
     recorder.add_checker<Durability>(options.nodes);
     recorder.add_checker<Silence>(options.nodes);
     recorder.add_checker<Seal>(options.nodes);

@@ -40,7 +40,7 @@ Failover::Failover(Findings& findings, const Options& options)
     }
 }
 
-bool Failover::applies(Instant now) const {
+bool Failover::is_steady(Instant now) const {
     return in_whole_ring_ == all_nodes(state_.nodes) && now >= formed_at_ + kSettling &&
            pairs_work_from_ && now >= *pairs_work_from_;
 }
@@ -67,6 +67,8 @@ void Failover::on(const Configured& event) {
     if (event.regular && event.members == all_nodes(state_.nodes)) {
         in_whole_ring_ |= mask_of(event.where.node);
         formed_at_ = event.where.at;
+        applies("N2");
+        applies("N3");
     }
 }
 
@@ -74,7 +76,7 @@ void Failover::on(const StateChanged& event) {
     if (event.from != totem::State::kOperational) {
         return;
     }
-    if (applies(event.where.at)) {
+    if (is_steady(event.where.at)) {
         violate(event.where, state_.some_network_works() ? "N1" : "N8",
                 "left the ring although each pair of nodes had a working path (gather reason " +
                     std::to_string(static_cast<int>(event.reason)) + ")");
@@ -97,10 +99,10 @@ void Failover::check_request(const TokenSent& event, Seq seq) {
     const Instant now = event.where.at;
     const bool redundant = std::popcount(state_.configured[event.where.node]) > 1;
     if (redundant && node.sent_seq < seq && now - node.arrived_at < kTokenWaitLeast) {
-        violate(event.where, "N2", "asked for message " + text(seq) + " without waiting for it");
+        miss(event.where, "N2", "asked for message " + text(seq) + " without waiting for it");
     }
     if (steady_latency_ && all_clean_since_ && now - *all_clean_since_ > kSettling) {
-        violate(event.where, "N2", "asked for message " + text(seq) + ", which was only late");
+        miss(event.where, "N2", "asked for message " + text(seq) + ", which was only late");
     }
 }
 
@@ -111,7 +113,7 @@ void Failover::on(const TokenSent& event) {
     }
     for (const totem::RtrEntry& entry : token.rtr) {
         const bool is_new = std::ranges::find(last_token_.rtr, entry) == last_token_.rtr.end();
-        if (is_new && applies(event.where.at)) {
+        if (is_new && is_steady(event.where.at)) {
             check_request(event, entry.seq);
         }
     }
@@ -125,10 +127,10 @@ void Failover::on(const TokenTaken& event) {
     const Duration took = event.where.at - sent.at;
     const auto& unclean_until = unclean_until_[{0, sent.node, event.where.node}];
     const bool had_clean_path = unclean_until && *unclean_until <= sent.at;
-    if (took > stall_max_ && had_clean_path && applies(sent.at)) {
-        violate(event.where, "N3",
-                "the token took " + text(took) + " from node " + std::to_string(sent.node + 1) +
-                    "; the limit is " + text(stall_max_));
+    if (took > stall_max_ && had_clean_path && is_steady(sent.at)) {
+        miss(event.where, "N3",
+             "the token took " + text(took) + " from node " + std::to_string(sent.node + 1) +
+                 "; the limit is " + text(stall_max_));
     }
 }
 

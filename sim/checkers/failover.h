@@ -31,7 +31,7 @@ class Failover : public Checker {
     };
 
     // The ring of all nodes has stood for a while, and each pair has had a working path since.
-    [[nodiscard]] bool applies(Instant now) const;
+    [[nodiscard]] bool is_steady(Instant now) const;
     void check_request(const TokenSent& event, Seq seq);
 
     Duration stall_max_;

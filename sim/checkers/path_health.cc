@@ -14,7 +14,6 @@ constexpr std::chrono::seconds kHoldDownLeast{2};
 constexpr std::uint32_t kHoldDownDoublings = 3;
 constexpr int kHeartbeatsRemembered = 64;
 constexpr std::chrono::milliseconds kRoundWaitLeast{5};
-constexpr std::uint32_t kMissesForRelapse = 3;
 constexpr std::uint32_t kMissesForBackup = 2;
 // Telling a burst from a dead path takes time that does not shrink with the token timeout.
 constexpr std::chrono::milliseconds kDetectionLeast{200};
@@ -77,6 +76,9 @@ void PathHealth::change(Instant now, Direction path, PathCondition next) {
                           (!history.troubled_until || now - *history.troubled_until > token_);
     history.lossy = history.lossy || (next != PathCondition::kClean && !is_out(next));
     history.since = now;
+    if (is_out(next) || next == PathCondition::kClean) {
+        applies(is_out(next) ? "N4" : "N6");
+    }
 }
 
 void PathHealth::on(const NetworksChanged& event) {
@@ -104,11 +106,7 @@ void PathHealth::on(const LinkFrameArrived& event) {
         history.late_rounds = 0;
     }
     const bool late = event.where.at - event.sent_at >= latency_ + kRoundWaitLeast;
-    if (late && !std::exchange(history.round_late, true) &&
-        ++history.late_rounds >= kMissesForRelapse &&
-        history.by_receiver.fault != totem::link::Fault::kNone) {
-        history.relapsed_at = event.where.at;
-    }
+    history.late_rounds += late && !std::exchange(history.round_late, true) ? 1 : 0;
     if (history.late_rounds >= kMissesForBackup) {
         history.doubted_at = event.where.at;
         std::erase_if(on_backup_, [&](const DatagramSent& sent) {
@@ -145,9 +143,9 @@ void PathHealth::take_report(const Where& where, Direction path, Report& report,
         history.detached_until && *history.detached_until + detection_ >= report.since;
     if (report.fault == Fault::kDead && fault == Fault::kNone && !reloaded &&
         held < std::max<Duration>(kHoldDownLeast - detection_, kHoldDownLeast / 2)) {
-        violate(where, "N6",
-                "reports " + name_of(path) + " as healthy only " + text(held) +
-                    " after reporting it dead");
+        miss(where, "N6",
+             "reports " + name_of(path) + " as healthy only " + text(held) +
+                 " after reporting it dead");
     }
     report.since = report.fault == fault ? report.since : where.at;
     report.fault = fault;
@@ -194,7 +192,8 @@ bool PathHealth::is_backup(Instant now, Direction path) const {
         const Direction better{network, path.from, path.to};
         const std::optional<Instant> recovered = recovered_by(better);
         const std::optional<Instant>& doubted = history_[better].doubted_at;
-        if (recovered && now > *recovered && (!doubted || now - *doubted > token_)) {
+        const bool up = history_[better].by_sender.fault == totem::link::Fault::kNone;
+        if (up && recovered && now > *recovered && (!doubted || now - *doubted > token_)) {
             return true;
         }
     }
@@ -272,9 +271,9 @@ void PathHealth::check_noticed(Instant now, Direction path, std::uint32_t node,
     const bool late =
         (dead_for > detection_ && !flagged) || (dead_for > detection_ + token_ && !report.down);
     if (late && (state_.configured[node] >> path.network & 1U) != 0) {
-        violate(Where{now, node, 1}, "N4",
-                "has not reported " + name_of(path) + (flagged ? " as down" : "") +
-                    ", which has been dead for " + text(dead_for));
+        miss(Where{now, node, 1}, "N4",
+             "has not reported " + name_of(path) + (flagged ? " as down" : "") +
+                 ", which has been dead for " + text(dead_for));
     }
 }
 
@@ -286,8 +285,8 @@ std::optional<Instant> PathHealth::recovered_by(Direction path) const {
     // A lossy path may fail several times within one outage, and its losses must first age out.
     const std::uint32_t repeats = std::max(history.outages, 1U) - 1 + (history.lossy ? 1 : 0);
     const Duration hold_down = kHoldDownLeast * (1U << std::min(repeats, kHoldDownDoublings));
-    return std::max({history.since, history.relapsed_at, *pairs_work_since_}) +
-           (repeats > 0 ? memory_ : Duration{}) + hold_down + token_;
+    return std::max(history.since, *pairs_work_since_) + (repeats > 0 ? memory_ : Duration{}) +
+           hold_down + token_;
 }
 
 void PathHealth::check_recovered(Instant now, Direction path) {
@@ -303,14 +302,14 @@ void PathHealth::check_recovered(Instant now, Direction path) {
     }
     const bool by_sender = history.by_sender.fault != totem::link::Fault::kNone;
     if (by_sender || history.by_receiver.fault != totem::link::Fault::kNone) {
-        violate(Where{now, by_sender ? path.from : path.to, 1}, "N6",
-                "still reports " + name_of(path) + " as faulty, which has been clean for " +
-                    text(now - history.since));
+        miss(Where{now, by_sender ? path.from : path.to, 1}, "N6",
+             "still reports " + name_of(path) + " as faulty, which has been clean for " +
+                 text(now - history.since));
     }
     if (history.tokens_elsewhere > kTokensElsewhere && now - history.used_at > kUnusedMax) {
-        violate(Where{now, path.from, 1}, "N6",
-                "sends no tokens over " + name_of(path) + ", which has been clean for " +
-                    text(now - history.since));
+        miss(Where{now, path.from, 1}, "N6",
+             "sends no tokens over " + name_of(path) + ", which has been clean for " +
+                 text(now - history.since));
     }
 }
 

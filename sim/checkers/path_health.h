@@ -45,8 +45,7 @@ class PathHealth : public Checker {
         std::uint32_t tokens_elsewhere = 0;  // since used_at
         Instant round{};                     // when the last round that arrived was sent
         bool round_late = false;
-        std::uint32_t late_rounds = 0;  // in a row
-        Instant relapsed_at{};  // so many were late that the hold-down time may have begun again
+        std::uint32_t late_rounds = 0;      // in a row
         std::optional<Instant> doubted_at;  // two rounds in a row were late
     };
 

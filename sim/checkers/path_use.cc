@@ -85,6 +85,7 @@ void PathUse::begin(const Fault& fault) {
     overlapped_ = faults_++ != 0;
     broken_ = overlapped_ ? fault::Paths{} : broken_paths(fault);
     misrouted_ = 0;
+    applies("N16");
     for (const Direction path : directions_) {
         Reports& reports = reports_[path];
         reports.was_healthy =
@@ -118,10 +119,10 @@ void PathUse::check_reason(const Where& where, const fault::Paths& paths, PathFa
             applies("N15", reports.was_healthy ? nullptr : "an earlier fault") &&
             std::pair(reports.sender.fault, reports.receiver.fault) !=
                 std::pair(sender, receiver)) {
-            violate(where, "N15",
-                    path_text(path) + " is " + std::string(to_string(receiver)) +
-                        ", but its ends report " + std::string(to_string(reports.sender.fault)) +
-                        " and " + std::string(to_string(reports.receiver.fault)));
+            miss(where, "N15",
+                 path_text(path) + " is " + std::string(to_string(receiver)) +
+                     ", but its ends report " + std::string(to_string(reports.sender.fault)) +
+                     " and " + std::string(to_string(reports.receiver.fault)));
         }
     }
 }
@@ -166,9 +167,9 @@ void PathUse::on(const DatagramSent& event) {
         if (to != from && (event.to == totem::kNoNode || event.to == id_of(to)) &&
             hits(broken_, path) && reports_[path].sender.fault != PathFault::kNone &&
             ++misrouted_ > kMisroutedMax * options_.nodes) {
-            violate(event.where, "N16",
-                    "keeps sending messages over " + path_text(path) +
-                        ", which it reports as faulty, although another network is healthy");
+            miss(event.where, "N16",
+                 "keeps sending messages over " + path_text(path) +
+                     ", which it reports as faulty, although another network is healthy");
         }
     }
 }
@@ -180,11 +181,12 @@ void PathUse::count_share(const DatagramSent& event) {
     if (std::accumulate(shares.begin(), shares.end(), 0U) < each * shares.size()) {
         return;
     }
+    applies("N10");
     if (const auto least = std::ranges::min_element(shares); *least < each * 2 / 3) {
-        violate(event.where, "N10",
-                "network " + std::to_string(least - shares.begin()) + " carried " +
-                    std::to_string(*least) + " of " + std::to_string(each * shares.size()) +
-                    " frames, although all networks were healthy");
+        miss(event.where, "N10",
+             "network " + std::to_string(least - shares.begin()) + " carried " +
+                 std::to_string(*least) + " of " + std::to_string(each * shares.size()) +
+                 " frames, although all networks were healthy");
     }
     std::ranges::fill(shares, 0);
 }

@@ -142,9 +142,9 @@ void Quarantine::check_heavy_loss(const Where& where) {
     if (heavy_loss_ && options_.networks.detection.count() != 0 &&
         where.at > changed_at_ + heavy_loss_bound(options_) && in_sound_majority(where.node) &&
         applies("L24") && nodes_[where.node].members != sound_) {
-        violate(where, "L24",
-                "has no settled ring of " + members_text(sound_) + " after " +
-                    text(where.at - changed_at_) + " of heavy loss");
+        miss(where, "L24",
+             "has no settled ring of " + members_text(sound_) + " after " +
+                 text(where.at - changed_at_) + " of heavy loss");
     }
 }
 

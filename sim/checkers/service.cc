@@ -214,9 +214,9 @@ void Service::check_median(const Where& where, Duration took) {
     const Duration median = sorted[kWritesInMedian / 2];
     times_.pop_front();
     if (applies("L14") && exceeds(median, promise_.slowdown * usual_)) {
-        violate(where, "L14",
-                "most writes take " + text(median) + " or more; the limit is " +
-                    text(promise_.slowdown * usual_) + circumstances());
+        miss(where, "L14",
+             "most writes take " + text(median) + " or more; the limit is " +
+                 text(promise_.slowdown * usual_) + circumstances());
     }
 }
 

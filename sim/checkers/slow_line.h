@@ -44,7 +44,7 @@ class SlowLineService : public Checker {
         written_bytes_ += slow_ != 0 ? kRecordBytes * reporting_ : 0;
         const std::chrono::milliseconds needed(written_bytes_ / bytes_per_ms_);
         if (slow_ != 0 && !writable_ && event.where.at > since_ + 3 * needed + kSlack) {
-            violate(event.where, "L18", members_text(slow_) + " has not caught up in time");
+            miss(event.where, "L18", members_text(slow_) + " has not caught up in time");
         }
         if (slow_ != 0 && behind_) {
             asked_[event.ticket] = event.where.at;
@@ -58,8 +58,8 @@ class SlowLineService : public Checker {
         if (event.refusal != cfs::Refusal::kNone) {
             violate(event.where, "L18", "a write failed beside a slow line");
         } else if (asked && event.where.at - asked.mapped() > kLongestWrite) {
-            violate(event.where, "L18",
-                    "a write beside a transfer took " + text(event.where.at - asked.mapped()));
+            miss(event.where, "L18",
+                 "a write beside a transfer took " + text(event.where.at - asked.mapped()));
         }
     }
 

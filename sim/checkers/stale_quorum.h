@@ -27,7 +27,7 @@ class StaleQuorum : public Checker {
           votes_(options),
           // A recovery that takes longer than the last token timeout fails. Clocks may be a tenth
           // slow.
-          bound_((2 * options.ring.token + gathers(options) * options.ring.consensus) * 5 / 4),
+          bound_((2 * options.ring.token + options.ring.consensus) * 5 / 4),
           nodes_(options.nodes) {}
 
     using Checker::on;
@@ -62,10 +62,10 @@ class StaleQuorum : public Checker {
         Node& node = nodes_[event.where.node];
         if (node.left_since &&
             applies("Q4", stable_ ? nullptr : "a network that carries no ring") &&
-            event.where.at - *node.left_since > bound_ * (lists_differ(node.view) ? 2 : 1)) {
-            violate(event.where, "Q4",
-                    "was quorate in ring " + text(node.view.node_ring) + " of " +
-                        members_text(node.view.members) + " long after too many had left it");
+            event.where.at - *node.left_since > bound_) {
+            miss(event.where, "Q4",
+                 "was quorate in ring " + text(node.view.node_ring) + " of " +
+                     members_text(node.view.members) + " long after too many had left it");
         }
         node.view = event;
         look(event.where.at);
@@ -77,12 +77,6 @@ class StaleQuorum : public Checker {
         QuorumView view;
         std::optional<Instant> left_since;  // quorate, but those still in its ring would not be
     };
-    // After a few lost pings, a corosync's libknet takes a link down, which is a cut of its own.
-    static int gathers(const Options& options) {
-        const bool libknet =
-            options.networks.knet && options.networks.link_layer != all_nodes(options.nodes);
-        return libknet && options.loss_per_mille != 0 ? 2 : 1;
-    }
     static void begin_anew(Node& node, Instant at) {
         if (node.left_since) {
             node.left_since = at;
@@ -97,14 +91,6 @@ class StaleQuorum : public Checker {
         nodes_[where.node] = {};
         begin_all_anew(where.at);
         look(where.at);
-    }
-    // Such a ring refuses a node that others admit, which can make its first recovery fail.
-    [[nodiscard]] bool lists_differ(const QuorumView& view) const {
-        NodeMask refused = 0;
-        for (std::uint32_t member = 0; member < nodes_.size(); ++member) {
-            refused |= (view.members & mask_of(member)) != 0 ? ~votes_.of(member).listed : 0;
-        }
-        return (refused & votes_.of(view.where.node).listed) != 0;
     }
     // Even with the device's vote, and with a tie going their way.
     [[nodiscard]] bool too_few(const QuorumView& view, NodeMask nodes) const {

@@ -1,6 +1,8 @@
 #include "sim/node/frame_trace.h"
 
 #include "sim/network/wire.h"
+#include "sim/node/invariant_report.h"
+#include "totem/core/token_invariants.h"
 
 namespace sim {
 
@@ -15,9 +17,6 @@ void FrameTrace::received(const Where& where, const Input& input, const totem::N
     }
     if (input.type == totem::FrameType::kData && input.riders.empty()) {
         expect_held(where, input.frame, node, ring);
-    }
-    if (input.type == totem::FrameType::kHoldCancel) {
-        wanted_ = TokenWanted{where, node.ring()};
     }
 }
 
@@ -36,16 +35,12 @@ std::vector<totem::link::Rider> FrameTrace::new_riders(const totem::FrameRef& fr
 }
 
 void FrameTrace::stepped(const totem::Node& node) {
-    if ((!held_.empty() || wanted_) && frames_seen(node) != frames_before_) {
+    if (!held_.empty() && frames_seen(node) != frames_before_) {
         for (const Held& event : held_) {
             recorder_->publish(event);
         }
-        if (wanted_) {
-            recorder_->publish(*wanted_);
-        }
     }
     held_.clear();
-    wanted_.reset();
 }
 
 void FrameTrace::expect_held(const Where& where, totem::Bytes frame, const totem::Node& node,
@@ -104,7 +99,7 @@ void FrameTrace::publish_join(const Where& where, totem::Bytes bytes) {
 }
 
 void FrameTrace::sent(const Where& where, const totem::Datagram& datagram,
-                      const totem::Node& node) {
+                      const totem::RingConfig& config) {
     const totem::Bytes start = start_of(datagram);
     const auto type = totem::peek_type(start);
     TOTEM_CHECK(type);
@@ -113,7 +108,8 @@ void FrameTrace::sent(const Where& where, const totem::Datagram& datagram,
     } else if (*type == totem::FrameType::kOrfToken) {
         if (const auto token = totem::decode_orf_token(start)) {
             token_ = totem::link::SentToken::of(*token);
-            recorder_->publish(TokenSent{where, &*token, node.snapshot().backlog});
+            recorder_->publish(TokenSent{where, &*token});
+            report_ring_invariant(*recorder_, totem::broken_invariant(*token, config), where);
             recorder_->publish(
                 Spoke{where, static_cast<std::uint8_t>(*type), token->ring, token->seq});
         }

@@ -48,7 +48,7 @@ class FrameTrace {
     // After each step of `node`, before its effects. Publishes what received() has found, unless
     // the link layer has kept the frame from the ring.
     void stepped(const totem::Node& node);
-    void sent(const Where& where, const totem::Datagram& datagram, const totem::Node& node);
+    void sent(const Where& where, const totem::Datagram& datagram, const totem::RingConfig& config);
 
     // The ring of the last token that the node sent.
     [[nodiscard]] const RingId& token_ring() const noexcept { return token_.ring; }
@@ -67,7 +67,6 @@ class FrameTrace {
     // Of the frame that the next step brings:
     std::uint64_t frames_before_ = 0;
     std::vector<Held> held_;
-    std::optional<TokenWanted> wanted_;
 };
 
 }  // namespace sim

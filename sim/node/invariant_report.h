@@ -20,4 +20,13 @@ inline void report_invariant(Recorder& recorder, const char* property,
     }
 }
 
+// The text of each of the ring's invariants begins with its property.
+inline void report_ring_invariant(Recorder& recorder, const std::optional<std::string_view>& broken,
+                                  const Where& where) {
+    if (broken) {
+        recorder.report({"invariants", std::string(broken->substr(0, broken->find(' '))),
+                         std::string(*broken), where});
+    }
+}
+
 }  // namespace sim

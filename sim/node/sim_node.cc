@@ -21,8 +21,7 @@ using std::chrono::milliseconds;
 constexpr std::size_t kWakeInput = 7;
 
 constexpr totem::TraceMask kTraces =
-    totem::trace_bit(totem::TraceKind::kState) | totem::trace_bit(totem::TraceKind::kReleased) |
-    totem::trace_bit(totem::TraceKind::kOriginated) |
+    totem::trace_bit(totem::TraceKind::kState) | totem::trace_bit(totem::TraceKind::kOriginated) |
     totem::trace_bit(totem::TraceKind::kTokenReceived) |
     totem::trace_bit(totem::TraceKind::kRelayed) | totem::trace_bit(totem::TraceKind::kFlapping) |
     totem::trace_bit(totem::TraceKind::kContactLost) |
@@ -133,7 +132,6 @@ void SimNode::stop(Instant now) {
     stack_machine_ = nullptr;
     snapshot_.reset();
     frame_trace_.reset();
-    idle_ = {};
     backlog_most_ = 0;
     services_.reset();
     inbox_.clear();

@@ -248,7 +248,6 @@ class SimNode {
     std::uint64_t moves_ = 0;  // changes of its state
     Instant now_{};
     std::optional<Configured> configuration_;
-    Idle idle_;                     // as published last
     std::size_t backlog_most_ = 0;  // in this life
 
     std::optional<Instant> deadline_;  // in the node's time

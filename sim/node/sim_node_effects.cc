@@ -103,10 +103,7 @@ void SimNode::check_invariants() {
     if (!broken && snapshot_) {
         broken = totem::broken_change(*snapshot_, now);
     }
-    if (broken) {
-        world_.recorder.report({"invariants", std::string(broken->substr(0, broken->find(' '))),
-                                std::string(*broken), where()});
-    }
+    report_ring_invariant(world_.recorder, broken, where());
     if (stack_machine_ != nullptr) {
         report_invariant(world_.recorder, "Q19", stack_machine_->stack().broken_invariant(),
                          where());
@@ -127,11 +124,6 @@ void SimNode::publish_progress(const totem::Snapshot& now) {
         backlog_most_ = now.backlog;
         const std::size_t most = kQueueBytes / (world_.options.ring.frame_data_max / 2);
         world_.recorder.publish(Gauge{where(), "frames waiting to be sent", now.backlog, most});
-    }
-    const Idle idle{where(), now.ring, now.holds_token, operational && now.backlog > 0};
-    if (idle.holds != idle_.holds || idle.news != idle_.news || !(idle.ring == idle_.ring)) {
-        idle_ = idle;
-        world_.recorder.publish(idle);
     }
 }
 
@@ -190,10 +182,6 @@ void SimNode::trace(const totem::Trace& trace) {
             world_.recorder.publish(StateChanged{where(), static_cast<totem::State>(trace.a),
                                                  static_cast<totem::State>(trace.b),
                                                  static_cast<totem::GatherReason>(trace.c)});
-            return;
-        case totem::TraceKind::kReleased:
-            world_.recorder.publish(
-                Released{where(), trace.ring, Seq{static_cast<std::uint32_t>(trace.a)}});
             return;
         case totem::TraceKind::kTokenReceived:
             world_.recorder.publish(TokenTaken{where(), trace.ring,

@@ -5,7 +5,6 @@
 #include "sim/model/random.h"
 #include "sim/node/sim_node.h"
 #include "sim/trace/frame_rules.h"
-#include "totem/core/byte_io.h"
 #include "totem/core/codec.h"
 #include "totem/core/receive_window.h"
 #include "totem/core/stats.h"
@@ -22,20 +21,9 @@ Fate fate_of(bool moved, bool taken) {
     return taken ? Fate::kTaken : Fate::kIgnored;
 }
 
-// Without its riders, which a repeated token lacks.
-totem::Bytes bare(totem::Bytes frame) {
-    const auto token = totem::decode_orf_token(frame);
-    return token ? frame.first(totem::link::bare_size(*token)) : frame;
-}
-
 DatagramSent describe(const Where& where, totem::FrameType kind, const totem::Datagram& datagram,
                       totem::FramePool& pool) {
     DatagramSent event{where, static_cast<std::uint32_t>(datagram.link), datagram.to, kind};
-    if (totem::link::peek_link_type(start_of(datagram)) == totem::link::LinkFrameType::kHeartbeat) {
-        // Heartbeats are too frequent to decode whole.
-        constexpr std::size_t kRoundAt = 22;
-        event.round = totem::ByteReader(datagram.body.bytes().subspan(kRoundAt)).u64();
-    }
     static const std::size_t kSmallest = totem::link::bare_size({});
     if (kind != totem::FrameType::kOrfToken || datagram.body.size() <= kSmallest) {
         return event;
@@ -145,18 +133,11 @@ void SimNode::receive(Instant now, const Packet& packet) {
         return;
     }
     const auto type = totem::peek_type(for_ring.bytes());
-    const bool token =
-        world_.options.networks.count > 1 && type && !whole &&
-        (*type == totem::FrameType::kOrfToken || *type == totem::FrameType::kCommitToken);
-    if (token) {
-        world_.recorder.tell_checkers(TokenArrived{where(), static_cast<std::uint32_t>(packet.link),
-                                                   hash_bytes(bare(for_ring.bytes())),
-                                                   for_ring.bytes()});
+    if (world_.options.networks.count > 1 && !whole && type &&
+        *type == totem::FrameType::kOrfToken) {
+        world_.recorder.tell_checkers(TokenArrived{where(), for_ring.bytes()});
     }
     step_judged(packet, for_ring, input);
-    if (token) {
-        world_.recorder.tell_checkers(TokenHandled{where()});
-    }
 }
 
 void SimNode::step_judged(const Packet& packet, const totem::FrameRef& frame,
@@ -231,7 +212,7 @@ void SimNode::send(const totem::Datagram& datagram) {
             {"frames", "X1", std::to_string(bytes) + " bytes do not fit into netmtu", where()});
     }
     if (networks_ == nullptr) {
-        frame_trace_.sent(where(), datagram, machine_->node());
+        frame_trace_.sent(where(), datagram, world_.options.ring);
     } else {
         publish_unrouted(datagrams_sent_++);
         world_.recorder.tell_checkers(event);
@@ -245,7 +226,7 @@ void SimNode::publish_unrouted(std::size_t place) {
     }
     const auto& unrouted = *effects_.unrouted;
     while (unrouted_published_ < unrouted.size() && unrouted[unrouted_published_].first <= place) {
-        frame_trace_.sent(where(), unrouted[unrouted_published_++].datagram, machine_->node());
+        frame_trace_.sent(where(), unrouted[unrouted_published_++].datagram, world_.options.ring);
     }
 }
 

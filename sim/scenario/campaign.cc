@@ -183,6 +183,10 @@ void print_seed(const Request& request, std::uint64_t seed, const Outcome& outco
               std::to_string(outcome.deliveries) + " events " + std::to_string(outcome.events) +
               " datagrams " + std::to_string(outcome.datagrams));
     }
+    if (const auto& miss = outcome.miss) {
+        print("note: seed " + std::to_string(seed) + " misses the prediction " + miss->property +
+              " at " + text(miss->where) + ": " + miss->evidence);
+    }
     if (outcome.violation) {
         print_violation(outcome, replay_command(request, seed));
     } else if (request.enforce && !counts(outcome, request)) {
@@ -277,7 +281,8 @@ Totals run_drawn_seeds(const Request& request) {
     ProgressLine progress(request.seeds);
     const auto take = [&](std::uint64_t seed, const Outcome& outcome) {
         add(totals, outcome, request);
-        if (outcome.violation || request.hashes || request.seeds == 1 || request.enforce) {
+        if (outcome.violation || outcome.miss || request.hashes || request.seeds == 1 ||
+            request.enforce) {
             progress.clear();  // a line may be printed
         }
         print_seed(request, seed, outcome);

@@ -9,6 +9,9 @@ namespace sim {
 
 namespace {
 
+// A prediction is a 99th percentile. One more seed may miss it, so that no seed fails by itself.
+constexpr std::uint64_t kSeedsPerMiss = 100;
+
 std::uint64_t total_of(const Occasions& occasions) {
     std::uint64_t total = occasions.checked;
     for (const auto& [cause, count] : occasions.excused) {
@@ -57,6 +60,8 @@ totem::Result<Floors, std::string> parse_floors(std::string_view text) {
 void add_tally(Tally& sum, const Tally& more) {
     for (const auto& [property, occasions] : more) {
         sum[property].checked += occasions.checked;
+        sum[property].seeds += occasions.seeds;
+        sum[property].missed += occasions.missed;
         for (const auto& [cause, count] : occasions.excused) {
             sum[property].excused[cause] += count;
         }
@@ -85,6 +90,13 @@ std::vector<std::string> shortfalls(const Tally& tally, const Floors& floors) {
         } else if (100 * row->second.checked < percent * total_of(row->second)) {
             found.push_back(share_text(property, row->second) + ", below its floor of " +
                             std::to_string(percent) + " %");
+        }
+    }
+    for (const auto& [property, occasions] : tally) {
+        if (occasions.missed > 1 + occasions.seeds / kSeedsPerMiss) {
+            found.push_back("prediction " + std::string(property) + " was missed by " +
+                            std::to_string(occasions.missed) + " of " +
+                            std::to_string(occasions.seeds) + " seeds, which is too many");
         }
     }
     if (const auto row = tally.find("L19"); row != tally.end()) {

@@ -21,7 +21,7 @@ using Floors = std::map<std::string, std::uint32_t>;
 void add_tally(Tally& sum, const Tally& more);
 // One for each property.
 [[nodiscard]] std::vector<std::string> share_lines(const Tally& tally);
-// One sentence for each floor that was missed, and one if writes were late under loss too often.
+// One sentence for each floor that was missed, and for each prediction that too many seeds missed.
 [[nodiscard]] std::vector<std::string> shortfalls(const Tally& tally, const Floors& floors);
 
 }  // namespace sim

@@ -7,7 +7,19 @@ namespace sim {
 bool Findings::applies(const char* property, const char* excuse) {
     Occasions& occasions = tally_[property];
     ++(excuse == nullptr ? occasions.checked : occasions.excused[excuse]);
+    occasions.seeds = 1;
     return excuse == nullptr;
+}
+
+void Findings::miss(std::string_view checker, const Where& where, const char* property,
+                    std::string evidence) {
+    if (!tally_.contains(property)) {
+        applies(property);
+    }
+    tally_[property].missed = 1;
+    if (!miss_) {
+        miss_ = {std::string(checker), property, std::move(evidence), where};
+    }
 }
 
 std::string text(const Where& where) {

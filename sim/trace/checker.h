@@ -40,6 +40,12 @@ class Findings {
     }
     [[nodiscard]] const std::optional<Violation>& first() const noexcept { return first_; }
 
+    // A prediction has not held. That fails no seed, but a campaign may have only few such seeds.
+    // `property` is a string literal.
+    void miss(std::string_view checker, const Where& where, const char* property,
+              std::string evidence);
+    [[nodiscard]] const std::optional<Violation>& first_miss() const noexcept { return miss_; }
+
     // Counts one occasion to check `property`. `excuse` names the exception that covers it, or is
     // null. Both are string literals. Returns true if the property must hold.
     bool applies(const char* property, const char* excuse = nullptr);
@@ -48,6 +54,7 @@ class Findings {
   private:
     Tally tally_;
     std::optional<Violation> first_;
+    std::optional<Violation> miss_;
 };
 
 class Checker {
@@ -69,12 +76,9 @@ class Checker {
     virtual void on(const Delivered& event) { ignore(&event); }
     virtual void on(const Configured& event) { ignore(&event); }
     virtual void on(const StateChanged& event) { ignore(&event); }
-    virtual void on(const Released& event) { ignore(&event); }
     virtual void on(const TokenTaken& event) { ignore(&event); }
     virtual void on(const TokenSent& event) { ignore(&event); }
     virtual void on(const SafeLine& event) { ignore(&event); }
-    virtual void on(const Idle& event) { ignore(&event); }
-    virtual void on(const TokenWanted& event) { ignore(&event); }
     virtual void on(const Spoke& event) { ignore(&event); }
     virtual void on(const RingIdAsked& event) { ignore(&event); }
     virtual void on(const Durable& event) { ignore(&event); }
@@ -96,7 +100,6 @@ class Checker {
     virtual void on(const DatagramSent& event) { ignore(&event); }
     virtual void on(const LinkFrameArrived& event) { ignore(&event); }
     virtual void on(const TokenArrived& event) { ignore(&event); }
-    virtual void on(const TokenHandled& event) { ignore(&event); }
     virtual void on(const Woke& event) { ignore(&event); }
     virtual void on(const GroupStarted& event) { ignore(&event); }
     virtual void on(const GroupFailed& event) { ignore(&event); }
@@ -148,6 +151,10 @@ class Checker {
     }
     void violate(const Where& where, std::string property, std::string evidence) {
         findings_->report({std::string(name_), std::move(property), std::move(evidence), where});
+    }
+    // For a time or a share that the manual does not promise.
+    void miss(const Where& where, const char* property, std::string evidence) {
+        findings_->miss(name_, where, property, std::move(evidence));
     }
 
   private:

@@ -46,7 +46,6 @@ struct DatagramSent {
     totem::FrameType kind{};
     std::uint32_t riders = 0;      // frames that travel behind this token
     std::uint32_t own_riders = 0;  // those of them that this node has made
-    std::uint64_t round = 0;       // of a heartbeat; 0 outside a round
 };
 // A frame of the link layer reached a node that has several networks.
 struct LinkFrameArrived {
@@ -54,15 +53,10 @@ struct LinkFrameArrived {
     Direction path;
     Instant sent_at{};  // the same for all frames of one round of heartbeats
 };
-// A regular or commit token reached a node that has several networks. TokenHandled follows.
+// A regular token reached a node that has several networks.
 struct TokenArrived {
     Where where;
-    std::uint32_t network = 0;
-    std::uint64_t name = 0;  // the same for every copy
-    totem::Bytes frame;      // valid while the event is published
-};
-struct TokenHandled {
-    Where where;
+    totem::Bytes frame;  // valid while the event is published
 };
 // A node with a link layer ran because its deadline had passed.
 struct Woke {

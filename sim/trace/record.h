@@ -91,12 +91,6 @@ struct StateChanged {
     totem::State to{};
     totem::GatherReason reason{};
 };
-// Messages of `ring` up to `upto` were forgotten.
-struct Released {
-    Where where;
-    RingId ring;
-    Seq upto;
-};
 // A regular token was accepted.
 struct TokenTaken {
     Where where;
@@ -104,29 +98,16 @@ struct TokenTaken {
     std::uint32_t token_seq = 0;
     Seq seq;
 };
-// A regular token left the node, or left it again. `backlog` is what the node still has to send.
+// A regular token left the node, or left it again.
 struct TokenSent {
     Where where;
     const totem::OrfToken* token = nullptr;  // valid while the event is published
-    std::size_t backlog = 0;
 };
 // The safe line of a node moved: it believes every member to hold the messages of `ring` up to it.
 struct SafeLine {
     Where where;
     RingId ring;
     Seq upto;
-};
-// Whether a node holds the idle token back, and whether it has something to send on this ring.
-struct Idle {
-    Where where;
-    RingId ring;
-    bool holds = false;
-    bool news = false;
-};
-// A node heard that somebody wants the idle token of `ring`.
-struct TokenWanted {
-    Where where;
-    RingId ring;
 };
 // A frame left the node. `ring_seq` is the number of the ring it speaks for.
 struct Spoke {

@@ -107,9 +107,6 @@ Recorder::Line Recorder::line(const StateChanged& e) {
             static_cast<std::uint64_t>(e.to),
             static_cast<std::uint64_t>(e.reason)};
 }
-Recorder::Line Recorder::line(const Released& e) {
-    return {"frees the messages of ring {ring} up to {a}", e.where, e.ring, e.upto.value, 0, 0};
-}
 Recorder::Line Recorder::line(const TokenTaken& e) {
     return {
         "receives token {a} of ring {ring}, seq {b}", e.where, e.ring, e.token_seq, e.seq.value, 0};
@@ -129,17 +126,6 @@ Recorder::Line Recorder::line(const SafeLine& e) {
             e.upto.value,
             0,
             0};
-}
-Recorder::Line Recorder::line(const Idle& e) {
-    return {"{a:does not hold|holds} the token, and has {b:nothing|something} to send",
-            e.where,
-            e.ring,
-            e.holds ? 1U : 0U,
-            e.news ? 1U : 0U,
-            0};
-}
-Recorder::Line Recorder::line(const TokenWanted& e) {
-    return {"receives a request for the held token", e.where, e.ring, 0, 0, 0};
 }
 Recorder::Line Recorder::line(const Spoke& e) {
     return {

@@ -10,6 +10,8 @@ namespace sim {
 struct Occasions {
     std::uint64_t checked = 0;
     std::map<std::string_view, std::uint64_t> excused;  // by cause
+    std::uint64_t seeds = 0;                            // that had an occasion
+    std::uint64_t missed = 0;  // those of them in which a prediction did not hold
 };
 
 // By property. All keys are string literals.

@@ -128,6 +128,7 @@ Outcome World::run() {
     outcome.formed = formed_;
     outcome.coverage = recorder_.coverage();
     outcome.tally = recorder_.findings().tally();
+    outcome.miss = recorder_.findings().first_miss();
     outcome.files = told_of_files();
     outcome.violation = recorder_.findings().first();
     if (outcome.violation) {

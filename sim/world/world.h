@@ -47,6 +47,7 @@ struct Outcome {
     std::array<std::uint64_t, 11> formed{};
     Coverage coverage;
     Tally tally;
+    std::optional<Violation> miss;  // the first prediction that did not hold
     FilesDone files;
     std::optional<Violation> violation;
     std::vector<std::string> evidence;  // the last events before a violation

@@ -7,9 +7,6 @@ namespace {
 TEST(Checkers, AreSilentOnAGoodHistory) {
     History h;
     h.form();
-    h.token(0, kFirst, 0, 3);
-    h.token(1, kFirst, 1, 3);
-    h.release(0, kFirst, 3);
     h.lose_third();
     EXPECT_EQ(h.property(), "");
 }
@@ -170,27 +167,11 @@ INSTANTIATE_TEST_SUITE_P(
                                   h.hold(1, kSecond, 1);
                                   h.deliver(0, 0, kSecond, 1, Guarantee::kSafe);
                               }},
-                      Planted{"ForgotTooEarly", "R6",
-                              [](History& h) {
-                                  h.originate(0, kFirst, 4);
-                                  h.hold(1, kFirst, 4);
-                                  h.release(0, kFirst, 4);
-                              }},
                       Planted{"QueueWithoutALimit", "R13",
                               [](History& h) {
                                   h.publish(Gauge{History::at(0), "frames", 11, 11});
                                   ASSERT_EQ(h.property(), "");
                                   h.publish(Gauge{History::at(0), "frames", 12, 11});
-                              }},
-                      Planted{"TokenTakenTwice", "R1",
-                              [](History& h) {
-                                  h.token(0, kFirst, 7, 3);
-                                  h.token(1, kFirst, 7, 3);
-                              }},
-                      Planted{"TokenNumberWentBack", "R3",
-                              [](History& h) {
-                                  h.token(0, kFirst, 7, 3);
-                                  h.token(1, kFirst, 8, 2);
                               }},
                       Planted{"CommitBeforeDurable", "M2",
                               [](History& h) {

@@ -49,12 +49,6 @@ class History {
         recorder_.publish(
             Delivered{at(node), ring, Seq{seq}, id_of(from), guarantee, hash(ring, seq), 100});
     }
-    void release(std::uint32_t node, RingId ring, std::uint32_t upto) {
-        recorder_.publish(Released{at(node), ring, Seq{upto}});
-    }
-    void token(std::uint32_t node, RingId ring, std::uint32_t token_seq, std::uint32_t seq) {
-        recorder_.publish(TokenTaken{at(node), ring, token_seq, Seq{seq}});
-    }
     void speak(std::uint32_t node, FrameType kind, RingId ring) {
         recorder_.publish(Spoke{at(node), static_cast<std::uint8_t>(kind), ring, {}});
     }
@@ -94,6 +88,9 @@ class History {
     [[nodiscard]] std::string property() {
         const auto& first = recorder_.findings().first();
         return first ? first->property : "";
+    }
+    [[nodiscard]] std::string missed() {
+        return recorder_.findings().first_miss().value_or(Violation{}).property;
     }
     static Where at(std::uint32_t node) { return {Instant{1s}, node, 1}; }
 

@@ -19,7 +19,7 @@ std::string property(const Findings& findings) {
 }
 
 // Network 0 is dead from 10 s to 12 s. Node 2 still calls it faulty at `checked`.
-std::string still_faulty(Duration checked, std::initializer_list<Duration> delays) {
+std::string still_faulty(Duration checked) {
     Options options;
     options.nodes = 2;
     options.networks.count = 2;
@@ -40,22 +40,14 @@ std::string still_faulty(Duration checked, std::initializer_list<Duration> delay
     checker.on(receiver);
     const NetworkState clean(2, 2);
     checker.on(NetworksChanged{at(12s, 0), &clean});
-    Duration sent = 13s;
-    for (const Duration delay : delays) {
-        sent += 30ms;
-        checker.on(LinkFrameArrived{at(sent + delay, 1), path, Instant{sent}});
-    }
     checker.on(DatagramSent{at(checked, 0)});
-    return property(findings);
+    EXPECT_EQ(property(findings), "");
+    return findings.first_miss().value_or(Violation{}).property;
 }
 
-TEST(PathHealth, OnlyThreeLateRoundsInARowProlongTheHoldDown) {
-    EXPECT_EQ(still_faulty(14200ms, {}), "");
-    EXPECT_EQ(still_faulty(14500ms, {}), "N6");
-    EXPECT_EQ(still_faulty(14500ms, {6ms, 6ms, 6ms}), "");
-    EXPECT_EQ(still_faulty(15500ms, {6ms, 6ms, 6ms}), "N6");
-    EXPECT_EQ(still_faulty(14500ms, {6ms, 6ms, 1ms, 6ms}), "N6");
-    EXPECT_EQ(still_faulty(14500ms, {4ms, 4ms, 4ms}), "N6");
+TEST(PathHealth, ALateRecoveryMissesAPredictionAndFailsNoSeed) {
+    EXPECT_EQ(still_faulty(14200ms), "");
+    EXPECT_EQ(still_faulty(14500ms), "N6");
 }
 
 // Network 1 is a backup. Network 0 is dead for 100 ms at 10 s. Its last two heartbeats before

@@ -97,6 +97,9 @@ class Cluster {
 
     [[nodiscard]] std::string verdict() {
         const auto& first = recorder_.findings().first();
+        if (const auto& miss = recorder_.findings().first_miss(); miss && !first) {
+            return "misses " + miss->property;
+        }
         return first ? first->property : "";
     }
 
@@ -177,8 +180,8 @@ std::string write_beside_slow_line(Obstacle third, Duration later, Duration take
 TEST(SlowLine, TheNodeCatchesUpInTimeAndTheOthersWrite) {
     EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 14s, 900ms), "");
     EXPECT_EQ(write_beside_slow_line(Obstacle::kNone, 16s, 10ms), "");
-    EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 16s, 10ms), "L18");
-    EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 1s, 1100ms), "L18");
+    EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 16s, 10ms), "misses L18");
+    EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 1s, 1100ms), "misses L18");
     EXPECT_EQ(write_beside_slow_line(Obstacle::kBehind, 1s, 10ms, Refusal::kUncertain), "L18");
 }
 
@@ -195,7 +198,7 @@ TEST(Service, AMaskedFaultDoesNotMultiplyTheTimeOfWrites) {
         for (int write = 0; write < 200; ++write) {
             cluster.write(0, takes);
         }
-        EXPECT_EQ(cluster.verdict(), takes == 5ms ? "" : "L14");
+        EXPECT_EQ(cluster.verdict(), takes == 5ms ? "" : "misses L14");
     }
 }
 
@@ -382,7 +385,7 @@ TEST(PathUse, AFaultIsNamedCorrectly) {
         Cluster cluster;
         break_path(cluster, reported);
         cluster.end();
-        EXPECT_EQ(cluster.verdict(), reported == totem::link::Fault::kDead ? "" : "N15");
+        EXPECT_EQ(cluster.verdict(), reported == totem::link::Fault::kDead ? "" : "misses N15");
     }
 }
 
@@ -393,7 +396,7 @@ TEST(PathUse, AnMtuIsNamedOnceItsSearchMustHaveEnded) {
         cluster.check<PathUse>(Cluster::options(2));
         cluster.begin(fault::Mtu{{0b001, 0b010, 1}, 1000}, lasts);
         cluster.end();
-        EXPECT_EQ(cluster.verdict(), lasts == 2s ? "" : "N15");
+        EXPECT_EQ(cluster.verdict(), lasts == 2s ? "" : "misses N15");
     }
 }
 
@@ -403,7 +406,7 @@ TEST(PathUse, MessagesAvoidAFaultyPath) {
     send(cluster, 0, 1000);
     EXPECT_EQ(cluster.verdict(), "");
     send(cluster, 1, 20);
-    EXPECT_EQ(cluster.verdict(), "N16");
+    EXPECT_EQ(cluster.verdict(), "misses N16");
 }
 
 TEST(PathUse, HealthyNetworksShareTheMessages) {
@@ -413,7 +416,7 @@ TEST(PathUse, HealthyNetworksShareTheMessages) {
     send(cluster, 1, 300);
     EXPECT_EQ(cluster.verdict(), "");
     send(cluster, 0, 600);
-    EXPECT_EQ(cluster.verdict(), "N10");
+    EXPECT_EQ(cluster.verdict(), "misses N10");
 }
 
 }  // namespace

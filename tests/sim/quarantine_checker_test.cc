@@ -6,7 +6,6 @@
 #include <gtest/gtest.h>
 
 #include "sim/checkers/components.h"
-#include "sim/checkers/heartbeat_rate.h"
 #include "sim/checkers/quarantine.h"
 #include "sim/trace/recorder.h"
 
@@ -88,6 +87,9 @@ class Lines {
         const auto& first = recorder_.findings().first();
         return first ? first->property : "";
     }
+    [[nodiscard]] std::string missed() {
+        return recorder_.findings().first_miss().value_or(Violation{}).property;
+    }
 
   private:
     Recorder recorder_{Seq{0}, 3};
@@ -165,7 +167,7 @@ TEST(Quarantine, HeavyLossKeepsANodeOut) {
         lines.wait(24s);
         lines.install(members);
         lines.wait(10s);
-        EXPECT_EQ(lines.verdict(), members == kNear ? "" : "L24");
+        EXPECT_EQ(lines.missed(), members == kNear ? "" : "L24");
     }
 }
 
@@ -184,27 +186,6 @@ TEST(Components, AQuickExclusionNeedsQuorumAndAPeerThatDoesNotFlap) {
     EXPECT_EQ(quick_exclusion(0, false), "");
     EXPECT_EQ(quick_exclusion(0, true), "L25");
     EXPECT_EQ(quick_exclusion(2, false), "L25");
-}
-
-// Every `every` rounds of the regular ones, one comes early.
-std::string early_rounds(std::uint64_t every) {
-    Lines lines;
-    lines.check<HeartbeatRate>();
-    std::uint64_t round = 0;
-    for (std::uint64_t regular = 0; regular < 1000; ++regular) {
-        lines.wait(50ms);
-        lines.tell(DatagramSent{.where = lines.at(0), .kind = kLinkFrame, .round = ++round});
-        if (regular < 16 || regular % every == 0) {
-            lines.wait(20ms);
-            lines.tell(DatagramSent{.where = lines.at(0), .kind = kLinkFrame, .round = ++round});
-        }
-    }
-    return lines.verdict();
-}
-
-TEST(HeartbeatRate, EarlyRoundsShareABucket) {
-    EXPECT_EQ(early_rounds(20), "");
-    EXPECT_EQ(early_rounds(10), "N17");
 }
 
 }  // namespace

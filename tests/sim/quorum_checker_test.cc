@@ -233,7 +233,8 @@ std::string say_late(Duration later, std::optional<Duration> paused = {}) {
     }
     where.at = History::at(0).at + later;
     h.publish(QuorumView{where, false, false, kThird, kThird, 0b001, 3});
-    return h.property();
+    EXPECT_EQ(h.property(), "");
+    return h.missed();
 }
 
 // That takes two token timeouts and one for consensus, here 9.6 s, and clocks may be slow.

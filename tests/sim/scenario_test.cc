@@ -148,6 +148,7 @@ TEST(Scenarios, BreakNothing) {
         ASSERT_TRUE(scenario) << scenario.error();
         const auto outcome = sim::run_scenario(*scenario, false);
         EXPECT_FALSE(outcome.violation) << entry.path() << " " << outcome.violation->evidence;
+        EXPECT_FALSE(outcome.miss) << entry.path() << " " << outcome.miss->evidence;
         std::ostringstream text;
         text << std::ifstream(entry.path()).rdbuf();
         released += text.str().find("\nat_us = ") != std::string::npos ? 1 : 0;

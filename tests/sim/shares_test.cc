@@ -31,6 +31,26 @@ TEST(Shares, LateWritesUnderLossAreJudgedOverTheCampaign) {
     EXPECT_FALSE(fails(100, 2));
 }
 
+TEST(Shares, APredictionMayBeMissedByOneSeedAndOneInAHundred) {
+    const auto fails = [](int seeds, int missed) {
+        Tally sum;
+        for (int seed = 0; seed < seeds; ++seed) {
+            Findings run;
+            run.applies("N4");
+            for (int times = 0; times < 3 && seed < missed; ++times) {
+                run.miss("path-health", {}, "N4", "late");
+            }
+            EXPECT_FALSE(run.first());
+            add_tally(sum, run.tally());
+        }
+        return !shortfalls(sum, {}).empty();
+    };
+    EXPECT_FALSE(fails(1, 1));
+    EXPECT_TRUE(fails(99, 2));
+    EXPECT_FALSE(fails(100, 2));
+    EXPECT_TRUE(fails(100, 3));
+}
+
 TEST(Shares, TheFloorOfARetiredPropertyIsIgnored) {
     EXPECT_EQ(*parse_floors("L12=100,S3=85,L17=1"), (Floors{{"S3", 85}}));
 }

@@ -27,6 +27,7 @@ std::optional<std::string_view> first_broken(const std::array<Rule, N>& rules) {
 
 std::optional<std::string_view> broken_invariant(const Snapshot& now) {
     const bool operational = now.state == State::kOperational;
+    const bool idles = operational && now.holds_token;
     return first_broken(std::array{
         Rule{now.released <= now.aru && now.aru <= now.high_seq, "R9 released <= aru <= high_seq"},
         Rule{now.high_seq - now.released <= ReceiveWindow::kCapacity, "R13 window is bounded"},
@@ -44,6 +45,8 @@ std::optional<std::string_view> broken_invariant(const Snapshot& now) {
         Rule{!now.self_failed || now.cannot_receive, "M7 nobody fails itself"},
         Rule{now.consensus_within_proc, "M3 consensus within the proc set"},
         Rule{!now.holds_token || now.representative, "R10 only the representative holds the token"},
+        Rule{!idles || now.backlog == 0, "R10 a node that holds the token has nothing to send"},
+        Rule{!idles || now.stable == now.aru, "R10 no member waits for a token that is held"},
         Rule{!now.started || now.ended || now.wake_at.has_value(),
              "L8 something is always waited for"},
     });

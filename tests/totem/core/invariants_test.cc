@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "totem/core/token_invariants.h"
+
 namespace {
 
 using totem::Instant;
@@ -56,6 +58,12 @@ TEST(Invariants, EachCatchesItsBug) {
         {"M7", [](Snapshot& s) { s.self_failed = true; }},
         {"M3", [](Snapshot& s) { s.consensus_within_proc = false; }},
         {"R10", [](Snapshot& s) { s.holds_token = true; }},
+        {"R10 no member", [](Snapshot& s) { s.holds_token = s.representative = true; }},
+        {"R10 a node",
+         [](Snapshot& s) {
+             s.holds_token = s.representative = true;
+             s.backlog = 1;
+         }},
         {"L8", [](Snapshot& s) { s.wake_at.reset(); }},
     };
     for (const auto& [rule, plant] : bugs) {
@@ -86,6 +94,23 @@ TEST(Invariants, EachForbiddenChangeIsCaught) {
         ASSERT_TRUE(broken) << rule;
         EXPECT_TRUE(broken->starts_with(rule + " ")) << rule << ": " << *broken;
     }
+}
+
+TEST(Invariants, EachForbiddenTokenIsCaught) {
+    const auto broken_by = [](std::uint32_t aru, std::uint32_t frames, std::uint32_t request) {
+        totem::RingConfig config;
+        config.window_size = 50;
+        totem::OrfToken token;
+        token.seq = Seq{5};
+        token.aru = Seq{aru};
+        token.fcc = frames;
+        token.rtr.push_back({token.ring, Seq{request}});
+        return broken_invariant(token, config).value_or("").substr(0, 2);
+    };
+    EXPECT_EQ(broken_by(5, 50, 5), "");
+    EXPECT_EQ(broken_by(6, 50, 5), "R4");
+    EXPECT_EQ(broken_by(5, 51, 5), "R7");
+    EXPECT_EQ(broken_by(5, 50, 6), "R8");
 }
 
 TEST(Invariants, AFailedRecoveryLeavesItsObligations) {
