@@ -221,6 +221,27 @@ TEST_F(Keeper, WithANewDiskGivesItsFileToAnEarlySleeper) {
     EXPECT_TRUE(merge(1, 3));
 }
 
+// Only /etc/corosync is restored, so cfsd still has the last step of the wake, and installs it.
+TEST_F(Keeper, FromAnOldFileFinishesAnInterruptedWake) {
+    start_sleepers();
+    ring({1, 2, 3}, Quorum::kMajority);
+    load({1, 2, 3}, night(3, 2));
+    run(1s);
+    cut = 1;
+    ring({2, 3}, Quorum::kNone);
+    start(1, as_keeper(night(2)));
+    ring({1}, Quorum::kMajority);
+    run(2s);
+    rejoin::Setup last = file(4);
+    last.committed = true;
+    load({1}, last);
+    ring({1}, Quorum::kNone);
+    cut = 0;
+    run(5s);
+    EXPECT_EQ(version(2), 4U);
+    EXPECT_TRUE(merge(1, 2));
+}
+
 TEST_F(Keeper, DoesNotConfirmAFileThatItKnowsToBeOld) {
     wake_all_and_lose_the_keeper();
     start(1, as_keeper(night(2)));
