@@ -66,10 +66,22 @@ bool Components::majority(NodeMask nodes) const {
     return options_.two_node || 2 * options_.votes.of_all(nodes) > options_.votes_of_all();
 }
 
+bool Components::needed_relay(std::uint32_t node) const {
+    for (std::uint32_t member = 0; member < nodes_.size(); ++member) {
+        if ((nodes_[node].members & mask_of(member)) != 0 &&
+            !connects(recent_.back().second, mask_of(node) | mask_of(member))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Contact through a relay is older, and can lapse while the relay itself still counts for quorum.
 void Components::check_quick_exclusion(const Where& where) {
     const Node& node = nodes_[where.node];
     const NodeMask rest = components_[where.node];
-    if (applies("L25") && !majority(rest)) {
+    if (applies("L25", needed_relay(where.node) ? "a member behind a relay" : nullptr) &&
+        !majority(rest)) {
         violate(where, "L25", "excludes quickly, although " + members_text(rest) + " lack quorum");
     } else if ((node.members & ~rest & ~node.flapping) == 0) {
         violate(where, "L25", "excludes quickly, although all silent members flap");

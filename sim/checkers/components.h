@@ -47,6 +47,8 @@ class Components : public Checker {
     void follow_change(Instant at);
     void check_settled(Instant now);
     void check_quick_exclusion(const Where& where);
+    // Before the last change, it reached a member only through others.
+    [[nodiscard]] bool needed_relay(std::uint32_t node) const;
     [[nodiscard]] bool majority(NodeMask nodes) const;
     [[nodiscard]] bool running(std::uint32_t node) const { return components_[node] != 0; }
     // Nobody may be excluded, or lose quorum, yet.

@@ -82,9 +82,12 @@ void ConfigInstalls::check_fetched(const ConfigStep& event) {
                 "the majority of " + members_text(members) + " has taken a file from outside");
     }
     const std::uint32_t replaced = event.before.edit;
+    const auto led_here = [&](const auto& replacement) {
+        return replacement.first == replaced && builds_on(event.file.edit, replacement.second);
+    };
     if (!event.saved && overridden_.contains(replaced) && node.file.edit == replaced &&
         !builds_on(event.file.edit, replaced) &&
-        !replaced_by_cfsd_.contains({replaced, event.file.edit})) {
+        std::ranges::none_of(replaced_by_cfsd_, led_here)) {
         violate(event.where, "K8", "a fetched file has replaced an edit, and left no copy of it");
     }
 }

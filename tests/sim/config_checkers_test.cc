@@ -169,13 +169,18 @@ TEST_F(Installs, SaveADiscardedEdit) {
     EXPECT_EQ(property(), "K8");
 }
 
-TEST_F(Installs, NeedNoCopyOfAnEditThatCfsdHasReplacedByThatFile) {
+TEST_F(Installs, NeedNoCopyOfAnEditThatCfsdHasReplacedOnTheWayToThatFile) {
     checker.on(ConfigStep{at(0), Step::kWritten, file(2, 1), file(1, 1), true});
     checker.on(ConfigStep{at(2), Step::kWritten, file(4, 1), file(1, 1)});
     checker.on(ConfigLoaded{at(1), file(2, 1)});
     checker.on(ConfigStep{at(0), Step::kInstalled, file(4, 1), file(2, 1)});
     checker.on(ConfigStep{at(1), Step::kFetched, file(4, 1), file(2, 1)});
+    checker.on(ConfigStep{at(0), Step::kWritten, file(5, 1), file(4, 1)});
+    checker.on(ConfigStep{at(1), Step::kFetched, file(5, 1), file(2, 1)});
     EXPECT_EQ(property(), "");
+    checker.on(ConfigStep{at(2), Step::kWritten, file(6, 1), file(1, 1)});
+    checker.on(ConfigStep{at(1), Step::kFetched, file(6, 1), file(2, 1)});
+    EXPECT_EQ(property(), "K8");
 }
 
 class Keepers : public Steps {

@@ -188,5 +188,19 @@ TEST(Components, AQuickExclusionNeedsQuorumAndAPeerThatDoesNotFlap) {
     EXPECT_EQ(quick_exclusion(2, false), "L25");
 }
 
+// Node 3 relays between the others, and is then cut off, which leaves each node alone.
+TEST(Components, OnlyANodeThatNeededARelayMayExcludeWithoutQuorum) {
+    for (const std::uint32_t node : {1U, 2U}) {
+        Lines lines;
+        lines.check<Components>();
+        lines.tell(ReachChanged{lines.at(0), graph_with(3, {{0b010, 0b001}})});
+        lines.wait(10s);
+        lines.tell(ReachChanged{lines.at(0), graph_with(3, {{0b010, 0b001}, {kFar, kNear}})});
+        lines.wait(910ms);
+        lines.leave_ring(node);
+        EXPECT_EQ(lines.verdict(), node == 1 ? "" : "L25");
+    }
+}
+
 }  // namespace
 }  // namespace sim::quarantine_checker
