@@ -67,7 +67,6 @@ void Failover::on(const Configured& event) {
     if (event.regular && event.members == all_nodes(state_.nodes)) {
         in_whole_ring_ |= mask_of(event.where.node);
         formed_at_ = event.where.at;
-        applies("N2");
         applies("N3");
     }
 }
@@ -99,10 +98,10 @@ void Failover::check_request(const TokenSent& event, Seq seq) {
     const Instant now = event.where.at;
     const bool redundant = std::popcount(state_.configured[event.where.node]) > 1;
     if (redundant && node.sent_seq < seq && now - node.arrived_at < kTokenWaitLeast) {
-        miss(event.where, "N2", "asked for message " + text(seq) + " without waiting for it");
+        violate(event.where, "N2", "asked for message " + text(seq) + " without waiting for it");
     }
     if (steady_latency_ && all_clean_since_ && now - *all_clean_since_ > kSettling) {
-        miss(event.where, "N2", "asked for message " + text(seq) + ", which was only late");
+        violate(event.where, "N2", "asked for message " + text(seq) + ", which was only late");
     }
 }
 
