@@ -77,14 +77,18 @@ class Storm(chaos.ChaosTest):
         self.mend()
         self.pause(0, 1.5)
 
-    def rounds(self, count):
+    def rounds(self, count, loss=0):
         self.storm(count)
         for number in range(ROUNDS):
+            if loss:
+                self.heal()
+                self.lab.lab("loss", "all", str(loss))
+                self.pause(0.5, 1.5)
             self.one_round()
             if number % 5 == 4:
                 self.all_well()
                 self.pause(0.5, 1)
-        counts = self.judge("%d nodes, %d rounds" % (count, ROUNDS))
+        counts = self.judge("%d nodes, %d rounds, %d %% loss" % (count, ROUNDS, loss))
         self.assertGreater(counts["acknowledged"], 20 * ROUNDS)
 
     def test_three_nodes(self):
@@ -93,6 +97,10 @@ class Storm(chaos.ChaosTest):
     @harness.long_only
     def test_five_nodes(self):
         self.rounds(5)
+
+    @harness.long_only
+    def test_five_nodes_with_loss(self):
+        self.rounds(5, loss=5)
 
 
 class PowerCuts(chaos.ChaosTest):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The state directory and the backlog of release a1b94d6 open whole. The fixture's README.md says what they hold."""
+"""The state directories and the backlogs of releases open whole. Each fixture's README.md says what it holds."""
 
 import os
 import unittest
@@ -8,18 +8,22 @@ import files
 import harness
 from files import CFSD, MOUNT
 
-FIXTURE = os.path.join(harness.SOURCE, "tests", "data", "release_a1b94d6")
+DATA = os.path.join(harness.SOURCE, "tests", "data")
 STATE, BACKLOG = os.path.dirname(files.DATABASE), "/run/cfsd.backlog"
 STORED = {"nodes/node1/qemu-server/100.conf": "memory: 512", "stored": "stored\n"}
-WHOLE = {**STORED, "replaced": "new\n", "created": "created\n", "stored.tmp.77": "unfinished\n",
-         "large": "".join("%d\n" % line for line in range(1, 9001))}
+WRITTEN = {**STORED, "replaced": "new\n", "created": "created\n",
+           "large": "".join("%d\n" % line for line in range(1, 9001))}
 
 
 class ReleasedState(files.FilesTest):
+    FIXTURE, VERSION, IN_THE_STALLED_SYNC = DATA + "/release_a1b94d6", 41, "replaced.tmp.76"
+    WHOLE = {**WRITTEN, "stored.tmp.77": "unfinished\n"}
+
     def setUp(self):
         self.lab = self.cluster([harness.OURS])
         self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.run(1, "sh", "-ec", 'mkdir %s; cd "$0"; cp *.db* %s; cp cfsd.backlog /run' % (STATE, STATE), FIXTURE)
+        self.lab.run(1, "sh", "-ec", 'mkdir %s; cd "$0"; cp *.db* %s; cp cfsd.backlog /run' % (STATE, STATE),
+                     self.FIXTURE)
 
     def pvecm(self, *words):
         return self.lab.run(1, harness.client("pvecm"), *words)
@@ -34,15 +38,15 @@ class ReleasedState(files.FilesTest):
         return {name: self.read(1, name) for name in names if name != "corosync.conf"}
 
     def assert_whole(self):
-        self.assertEqual(self.opened(), WHOLE)
-        self.assertEqual((self.status(1)["version"], self.listing(1, "priv/lock")), (41, ["held"]))
+        self.assertEqual(self.opened(), self.WHOLE)
+        self.assertEqual((self.status(1)["version"], self.listing(1, "priv/lock")), (self.VERSION, ["held"]))
 
     def test_a_start_takes_the_backlog(self):
         self.assert_whole()
         self.assertIn("replaced", self.pvecm("log"))
         self.write(1, "later", "x")
         self.kill(1)
-        self.assertEqual(self.opened(), {**WHOLE, "later": "x"})
+        self.assertEqual(self.opened(), {**self.WHOLE, "later": "x"})
 
     def test_a_shutdown_stores_the_backlog(self):
         self.lab.run(1, CFSD, "--store-backlog")
@@ -51,7 +55,25 @@ class ReleasedState(files.FilesTest):
 
     def test_a_power_cut_leaves_the_database(self):
         self.lab.run(1, "rm", BACKLOG)
-        self.assertEqual(self.opened(), {**STORED, "replaced": "old\n", "removed": "old\n", "replaced.tmp.76": ""})
+        self.assertEqual(self.opened(),
+                         {**STORED, "replaced": "old\n", "removed": "old\n", self.IN_THE_STALLED_SYNC: ""})
+
+
+class StateOf905b27dc(ReleasedState):
+    FIXTURE, VERSION, IN_THE_STALLED_SYNC = DATA + "/release_905b27dc", 40, "created"
+    WHOLE = WRITTEN
+
+    def test_totemd_keeps_its_records(self):
+        lab = self.cluster([harness.OURS] * 3, transport="knet", secauth=True, networks=2)
+        lab.run(3, "cp", "-r", self.FIXTURE + "/corosync", "/var/lib")
+
+        def records():
+            return set(lab.run(3, "cat", "/var/lib/corosync/totemd_records").splitlines())
+        before = records()
+        lab.start()
+        lab.wait_members([1, 2, 3], 15)
+        lab.stop(3)
+        self.assertLess(before, records())
 
 
 if __name__ == "__main__":

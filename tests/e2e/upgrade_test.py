@@ -157,6 +157,16 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
         self.assert_nothing_saved()
         self.replace(2, released, released)
 
+    def test_from_905b27dc_one_daemon_at_a_time(self):
+        """Only the current totemd takes announcements, and only the current cfsd makes them."""
+        released = harness.released("905b27dc")
+        self.old_cluster(released, transport="knet", networks=2, token=None, quorum="files_follow_quorum: yes")
+        for node, totemd, cfsd in (1, released, harness.BIN), (2, harness.BIN, released), (3, harness.BIN, harness.BIN):
+            writers = self.start_writers(node)
+            self.replace(node, totemd, cfsd)
+            self.finish_writers(writers)
+        self.assert_nothing_saved()
+
     def test_back_to_corosync_under_writes_while_the_first_link_dies(self):
         self.old_cluster(harness.BIN, transport="knet", networks=2, token=None)
         for node in NODES:
@@ -255,6 +265,10 @@ class UnderProxmoxLoad(disks.SlowDiskTest):
     def test_four_nodes_with_backlogs(self):
         """Each cfsd starts from the backlog that the other release has left."""
         self.there_and_back(4, disks.FOR_EVER)
+
+
+class UnderProxmoxLoadFrom905b27dc(UnderProxmoxLoad):
+    RELEASE = "905b27dc"
 
 
 if __name__ == "__main__":
