@@ -42,7 +42,7 @@ class TokenRequests {
         }
     }
 
-    // A request is not repeated if it is not taken: the token's wait is over by then.
+    // A request is not repeated if it is not taken: that costs only time, and no wait is long.
     [[nodiscard]] std::optional<Bytes> take() {
         if (answered_) {
             return cpg_answered(*std::exchange(answered_, std::nullopt));
@@ -53,7 +53,7 @@ class TokenRequests {
   private:
     std::optional<std::uint64_t> asked_;     // of the last kTokenWaits, until nothing_more()
     std::optional<std::uint64_t> answered_;  // the same from then on, until it is sent
-    Announcement known_;                     // to the daemon, unless `due_`
+    Announcement known_;                     // to the daemon, unless `due_` or messages crossed
     bool due_ = false;
     bool heeded_ = false;
 };
