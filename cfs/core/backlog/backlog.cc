@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "totem/core/check.h"
+#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -47,7 +48,7 @@ void Backlog::committed(Instant now, Result result) {
     invariants_.committed(result.has_value());
     committing_ = at_limit_ = false;
     paced_until_ = now + kCommitInterval;
-    if (result && !reported_.empty()) {
+    if ((result || TOTEM_MUTANT(backlog_dropped_on_error)) && !reported_.empty()) {
         reported_.pop_front();
         return;
     }
@@ -75,7 +76,9 @@ std::optional<totem::Instant> Backlog::early_at() const {
     if (!open_ || !wait_ || failing_ || at_limit_) {
         return std::nullopt;
     }
-    const Instant oldest = reported_.empty() ? open_->since : reported_.front().since;
+    const Instant oldest = reported_.empty() || TOTEM_MUTANT(backlog_waits_anew)
+                               ? open_->since
+                               : reported_.front().since;
     return std::max(oldest + *wait_, write_again_at_);
 }
 
@@ -139,7 +142,8 @@ std::optional<Backlog::Action> Backlog::decide(Instant now) {
         open_.reset();
         return report;
     }
-    if (has_file_ && reported_.empty()) {
+    const bool early = TOTEM_MUTANT(backlog_removed_early) && committing_ && reported_.size() == 1;
+    if (has_file_ && (reported_.empty() || early)) {
         has_file_ = false;
         compact_at_ = 0;
         return RemoveFile{};

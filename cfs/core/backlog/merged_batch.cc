@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "totem/core/check.h"
+#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -42,7 +43,9 @@ void MergedBatch::add(const Batch& next) {
     };
     take(&Batch::limits);
     take(&Batch::floors);
-    take(&Batch::promise);
+    if (!TOTEM_MUTANT(backlog_keeps_old_promise) || !rest_.promise) {
+        take(&Batch::promise);
+    }
     take(&Batch::aside);
 }
 

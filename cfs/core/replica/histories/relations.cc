@@ -40,7 +40,8 @@ bool contains(const HistoryReport& history, const HistoryReport& other, Doubt do
 }
 
 bool provably_lacks(const HistoryReport& history, const HistoryReport& other, Doubt doubt) {
-    return (history.version && *history.version < other.lineage.confirmed) ||
+    return (history.version && *history.version < other.lineage.confirmed &&
+            !TOTEM_MUTANT(rolled_back_disk_believed)) ||
            (doubt != Doubt::kNothing && forked_earlier(other.lineage, history.lineage)) ||
            (doubt == Doubt::kPositions && forked_earlier(history.lineage, other.lineage));
 }

@@ -189,7 +189,8 @@ Ruling by_administrator(const Meeting& meeting) {
 
 // The only side that serves the run which all others have left.
 Ruling by_service(const Meeting& meeting) {
-    if (!can_weigh(meeting) || meeting.given.format == Format::k7 || meeting.given.two_node) {
+    if (!can_weigh(meeting) || meeting.given.format == Format::k7 || meeting.given.two_node ||
+        TOTEM_MUTANT(version_beats_service)) {
         return {};
     }
     const std::vector<Contender>& sides = meeting.checked.contenders;
@@ -229,7 +230,9 @@ Ruling by_version(const Meeting& meeting) {
     const Contender& newest = *std::ranges::max_element(sides, {}, [&](const Contender& side) {
         const bool breaks_tie = given.format == Format::k7 &&
                                 std::ranges::count(side.nodes, given.voting.tie_break) != 0;
-        return std::pair(given.claims.at(side.holder).age, breaks_tie);
+        TreeAge age = given.claims.at(side.holder).age;
+        age.version = TOTEM_MUTANT(latest_change_wins) ? 0 : age.version;
+        return std::pair(age, breaks_tie);
     });
     const auto overrode = [](const Contender& side) { return side.changed && !side.majority; };
     const bool contested = overrode(newest) && std::ranges::count_if(sides, overrode) > 1;
