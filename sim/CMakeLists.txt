@@ -38,6 +38,8 @@ quorate_shell(sim_model
     DEPENDS cfs_backlog cfs_core cfs_status totem_config totem_core totem_knet totem_link totem_group totem_client votequorum_core)
 sim_hide(sim_model ${machine_folders} checkers ${runner_folders})
 
+quorate_shell(sim_oracle oracle/files.cc)
+
 quorate_shell(sim_machines
     network/knet_ports.cc network/link_model.cc network/packet_network.cc network/wire.cc
     workload/any_change.cc workload/file_callers.cc workload/group_program.cc workload/status_program.cc workload/steady_writer.cc
@@ -52,9 +54,9 @@ quorate_shell(sim_machines
 sim_hide(sim_machines checkers ${runner_folders})
 
 quorate_shell(sim_checkers
-    checkers/backlog_content.cc checkers/backlog_timing.cc checkers/quarantine.cc
+    checkers/backlog_timing.cc checkers/quarantine.cc
     checkers/components.cc checkers/configurations.cc checkers/expected_votes.cc checkers/failover.cc
-    checkers/file_authority.cc checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc
+    checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc
     checkers/file_model.cc checkers/file_sides.cc checkers/groups.cc checkers/message_order.cc
     checkers/file_replies.cc checkers/path_use.cc checkers/service.cc checkers/unsaved_changes.cc
     checkers/path_health.cc checkers/property_names.cc checkers/quorum.cc checkers/quorum_coverage.cc
@@ -62,7 +64,7 @@ quorate_shell(sim_checkers
     checkers/virtual_synchrony.cc checkers/config_convergence.cc
     checkers/lease.cc checkers/config_reloads.cc checkers/config_installs.cc checkers/booting_keepers.cc
     ${property_rows_source}
-    DEPENDS sim_model)
+    DEPENDS sim_model sim_oracle)
 sim_hide(sim_checkers ${machine_folders} ${runner_folders})
 
 # The runners, with report/ and ask/.

@@ -1,7 +1,6 @@
 // Every checker of a run.
 #pragma once
 
-#include "sim/checkers/backlog_content.h"
 #include "sim/checkers/backlog_timing.h"
 #include "sim/checkers/booting_keepers.h"
 #include "sim/checkers/client_quorum.h"
@@ -13,16 +12,13 @@
 #include "sim/checkers/durability.h"
 #include "sim/checkers/expected_votes.h"
 #include "sim/checkers/failover.h"
-#include "sim/checkers/file_authority.h"
+#include "sim/checkers/file_conflicts.h"
 #include "sim/checkers/file_content.h"
-#include "sim/checkers/file_convergence.h"
-#include "sim/checkers/file_fail_stop.h"
 #include "sim/checkers/file_history.h"
 #include "sim/checkers/file_liveness.h"
 #include "sim/checkers/file_order.h"
 #include "sim/checkers/file_replies.h"
 #include "sim/checkers/file_sides.h"
-#include "sim/checkers/file_transfer.h"
 #include "sim/checkers/gauges.h"
 #include "sim/checkers/groups.h"
 #include "sim/checkers/held_messages.h"
@@ -62,11 +58,9 @@ inline void add_safety_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<SafeDelivery>(ledger, options.nodes);
     recorder.add_checker<Quorum>(options);
     recorder.add_checker<Groups>();
-    recorder.add_checker<FileConvergence>(recorder.files());
     recorder.add_checker<FileHistory>(recorder.files());
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
-    recorder.add_checker<FileAuthority>(recorder.files());
-    recorder.add_checker<FileTransfer>(recorder.files());
+    recorder.add_checker<FileSides>(recorder.files(), options.nodes, options.files.follows_quorum);
 }
 
 inline void add_config_checkers(Recorder& recorder, const Options& options) {
@@ -85,9 +79,6 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
                                           options.ring.token + options.ring.consensus);
         recorder.add_checker<LockExpiry>(recorder.files(), options.nodes);
         recorder.add_checker<BacklogTiming>(options);
-    }
-    if (options.files.follows_quorum && options.files.disk_wait != FileLoad::kDiskWaitLong) {
-        recorder.add_checker<BacklogContent>(options.nodes);
     }
     // With other options, or a file that is fetched, expected votes change for further reasons.
     if (!runs_config(options) && options.quorum.downscale_to == 0 && !options.quorum.tracks_votes &&
@@ -149,17 +140,15 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     if (runs_status(options.profile)) {
         recorder.add_checker<StatusValues>(options.nodes);
     }
-    recorder.add_checker<FileConvergence>(recorder.files());
     recorder.add_checker<FileHistory>(recorder.files());
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
-    recorder.add_checker<FileAuthority>(recorder.files());
     recorder.add_checker<FileContent>(recorder.files(), options.files.older);
-    recorder.add_checker<FileTransfer>(recorder.files());
+    recorder.add_checker<FileConflicts>(recorder.files(), options.nodes,
+                                        options.files.follows_quorum);
     recorder.add_checker<FileSides>(recorder.files(), options.nodes, options.files.follows_quorum);
     if (options.files.follows_quorum) {
         recorder.add_checker<PmxcfsModel>(recorder.files(), options.nodes);
     }
-    recorder.add_checker<FileFailStop>(options.nodes);
     recorder.add_checker<FileLiveness>(recorder.files(), options.nodes,
                                        options.ring.token + options.ring.consensus);
     add_promise_checkers(recorder, options);

@@ -10,13 +10,9 @@ namespace sim {
 namespace {
 
 constexpr Duration kDocumentedDiskWait = std::chrono::milliseconds{50};
-// Between tries after a failure, and between syncs with a wait of 0.
+// Between tries of a full /run.
 constexpr Duration kBacklogPace = std::chrono::seconds{1};
 constexpr Duration kWakesWithin = std::chrono::milliseconds{1};
-
-std::uint64_t changes_in(const cfs::Batch& batch) {
-    return batch.adoption ? batch.changes.size() : batch.records.size();
-}
 
 }  // namespace
 
@@ -60,7 +56,9 @@ void BacklogTiming::on(const StoreStep& event) {
             node.open = Waiting{event.batch, event.where.at};
             return;
         case StoreStep::Kind::kCommitBegan:
-            return begin_commit(node, event);
+            node.committing = event.batch;
+            node.commit_covers = std::max<std::size_t>(node.reported.size(), 1);
+            return;
         case StoreStep::Kind::kCommitEnded:
             return end_commit(node, event);
         case StoreStep::Kind::kFileWritten:
@@ -72,50 +70,19 @@ void BacklogTiming::on(const StoreStep& event) {
     }
 }
 
-void BacklogTiming::keep(Node& node, Waiting waiting) {
-    node.changes += changes_in(*waiting.batch);
-    node.reported.push_back(std::move(waiting));
-}
-
 void BacklogTiming::open(Node& node, const StoreStep& event) {
     node = {};
     node.free_at = event.where.at;
     const auto& records = event.stored->image.records;
     node.disk = {records.empty() ? cfs::Digest{} : records.back().state, event.stored->promise};
     for (const cfs::Batch& batch : event.replay->batches) {
-        keep(node, {std::make_shared<const cfs::Batch>(batch), event.where.at});
-    }
-}
-
-Instant BacklogTiming::commit_due(const Node& node) const {
-    if (node.open) {
-        return std::max(node.free_at, node.open->since);
-    }
-    const bool paced = node.commit_ended_at && (node.failing || wait_ == Duration{});
-    return std::max({node.free_at, node.reported.front().since,
-                     paced ? *node.commit_ended_at + kBacklogPace : Instant{}});
-}
-
-void BacklogTiming::begin_commit(Node& node, const StoreStep& event) {
-    const Instant now = event.where.at;
-    node.committing = event.batch;
-    node.commit_covers = std::max<std::size_t>(node.reported.size(), 1);
-    if (node.reported.empty() || !applies("B4")) {
-        return;
-    }
-    const bool paced = !node.open && (node.failing || (wait_ == Duration{} && node.writable));
-    if (paced && node.commit_ended_at && now < *node.commit_ended_at + kBacklogPace) {
-        violate(event.where, "B4",
-                "syncs again after " + text(now - *node.commit_ended_at) +
-                    ", although no write waits for that");
-    } else if (now > commit_due(node) + kWakesWithin) {
-        violate(event.where, "B4", "begins a sync " + text(now - commit_due(node)) + " late");
+        node.reported.push_back({std::make_shared<const cfs::Batch>(batch), event.where.at});
     }
 }
 
 void BacklogTiming::end_commit(Node& node, const StoreStep& event) {
     const auto committed = std::exchange(node.committing, nullptr);
-    node.commit_ended_at = node.free_at = event.where.at;
+    node.free_at = event.where.at;
     node.at_limit = false;
     if (!event.ok || node.reported.empty()) {
         node.failing = !event.ok;
@@ -132,7 +99,6 @@ void BacklogTiming::end_commit(Node& node, const StoreStep& event) {
         stored = content == node.disk ? i + 1 : stored;
     }
     for (; stored != 0; --stored) {
-        node.changes -= changes_in(*node.reported.front().batch);
         node.reported.pop_front();
     }
 }
@@ -161,14 +127,6 @@ void BacklogTiming::write_file(Node& node, const StoreStep& event) {
     if (const auto due = report_due(node); due && now > *due + kWakesWithin) {
         violate(event.where, "B2", "reports a batch " + text(now - *due) + " late");
     }
-    if (node.refused_at && now < *node.refused_at + kBacklogPace) {
-        violate(event.where, "B4", "tries a full /run again after " + text(now - *node.refused_at));
-    }
-    if (event.file.size() > bytes_max_) {
-        violate(event.where, "B4",
-                "the backlog has " + std::to_string(event.file.size()) + " bytes; the limit is " +
-                    std::to_string(bytes_max_));
-    }
     applies("B2", event.ok ? nullptr : "a full /run");
     node.open_in_file = event.ok;
     node.refused_at = event.ok ? std::nullopt : std::optional(now);
@@ -185,7 +143,7 @@ void BacklogTiming::report(Node& node, const StoreStep& event) {
         violate(event.where, "B1", "a report matches neither a commit nor the file in /run");
         return;
     }
-    keep(node, *open);
+    node.reported.push_back(*open);
     const Duration waited = event.where.at - node.reported.front().since;
     if (applies("B1") && (!wait_ || waited < *wait_)) {
         violate(event.where, "B1", "reports a batch that the disk lacks after " + text(waited));
@@ -202,25 +160,6 @@ void BacklogTiming::rest(Node& node, const StoreStep& event) {
             violate(event.where, "B2",
                     "a batch still waits for the disk after " + text(now - node.open->since));
         }
-    }
-    const bool behind = !node.reported.empty();
-    if (!node.committing && (behind || node.open) && commit_due(node) <= now) {
-        violate(event.where, "B4", "the disk is idle, although it lacks a batch");
-    }
-    if (behind == event.file.empty()) {
-        violate(event.where, "B4",
-                behind ? "there is no file in /run, although the disk is behind"
-                       : "the file in /run stays, although the disk has caught up");
-    }
-    const Instant never = Instant::max();
-    if (event.lag.reported_since.value_or(never) !=
-            (behind ? node.reported.front().since : never) ||
-        event.lag.open_since.value_or(never) != (node.open ? node.open->since : never) ||
-        event.lag.changes != node.changes) {
-        violate(event.where, "B4",
-                "the status has a wrong age or size of the backlog: " +
-                    std::to_string(event.lag.changes) + " changes of " +
-                    std::to_string(node.changes));
     }
 }
 

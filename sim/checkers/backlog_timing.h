@@ -1,4 +1,4 @@
-// B1, B2 and B4: when a backlog reports a batch, and when it syncs. The checker sees only what the
+// B1 and B2: when a backlog reports a batch as stored. The checker sees only what the
 // replica, the disk and /run see. Its times are those of docs/admin/filesystem.md, "A slow disk".
 #pragma once
 
@@ -40,31 +40,25 @@ class BacklogTiming : public Checker {
     struct Node {
         Content disk;
         std::deque<Waiting> reported;  // which the disk lacks
-        std::uint64_t changes = 0;     // in them
         std::optional<Waiting> open;   // the replica waits for it
         bool open_in_file = false;
         std::optional<bool> open_result;               // of a commit
         std::shared_ptr<const cfs::Batch> committing;  // null: the disk is idle
         std::size_t commit_covers = 0;                 // at most so many batches
-        std::optional<Instant> commit_ended_at;
-        std::optional<Instant> refused_at;  // by /run
+        std::optional<Instant> refused_at;             // by /run
         bool failing = false;
         bool at_limit = false;
         bool writable = false;
         Instant free_at{};  // something may have kept the backlog from acting until then
     };
 
-    static void keep(Node& node, Waiting waiting);
     static void open(Node& node, const StoreStep& event);
     static void end_commit(Node& node, const StoreStep& event);
-    void begin_commit(Node& node, const StoreStep& event);
     void write_file(Node& node, const StoreStep& event);
     void report(Node& node, const StoreStep& event);
     void rest(Node& node, const StoreStep& event);
     // When the open batch must be reported; absent: when the disk has it.
     [[nodiscard]] std::optional<Instant> report_due(const Node& node) const;
-    // When the next commit must have begun.
-    [[nodiscard]] Instant commit_due(const Node& node) const;
     [[nodiscard]] bool may_exceed_limit(const Node& node) const;
 
     std::optional<Duration> wait_;

@@ -176,12 +176,12 @@ void FileContent::on(const FileAdopted& event) {
     if (own == nullptr || fork == nullptr || adopted == nullptr) {
         return;
     }
-    const std::string missing =
-        first_unsaved({own->files.get(), fork->files.get(), adopted->files.get()}, saved.entries);
-    if (!missing.empty()) {
-        violate(
-            event.where, "S21",
-            missing + " at " + text(event.before) + " is neither in " + text(place) + " nor saved");
+    const PartedFiles parted{own->files.get(), fork->files.get(), adopted->files.get()};
+    for (const oracle::Write& change : dropped_changes(parted, saved.entries)) {
+        if (const auto breach = oracle::judge_saving(change)) {
+            violate(event.where, breach->property,
+                    breach->evidence + ", when " + text(place) + " replaces " + text(event.before));
+        }
     }
 }
 

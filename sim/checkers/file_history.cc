@@ -6,86 +6,93 @@
 
 namespace sim {
 
-// What a node does under an override is judged when the sides meet (file_sides.h).
-void FileHistory::lost(const Where& where, std::optional<Ref> state, const char* property,
-                       const std::string& how) {
-    const bool allowed =
-        state ? ledger_->may_go_on_without(where.node, *state, ledger_->acknowledged())
-              : ledger_->overrides(where.node);
-    if (ledger_->trusted() && !allowed) {
-        const FilePlace& place = ledger_->step(ledger_->acknowledged()).place;
-        violate(where, property,
-                "acknowledged in epoch " + std::to_string(ledger_->acknowledged_epoch()) + ": " +
-                    text(place) + "; " + how);
+void FileHistory::check_loss(const Where& where, Ref state, bool stale) {
+    const Ref last = ledger_->acknowledged();
+    const auto breach =
+        oracle::judge_loss(text(ledger_->step(last).place), {.forgotten = !ledger_->trusted()});
+    if (breach && !ledger_->may_go_on_without(where.node, state, last)) {
+        const char* const property = ledger_->power_cut_since() ? "S9" : breach->property;
+        violate(where, stale ? "Q4" : property,
+                breach->evidence + " in " + text(ledger_->step(state).place));
+    }
+}
+
+// A retry may happen once in each history.
+void FileHistory::check_effects(const Where& where, std::uint64_t ticket) {
+    const FileLedger::Wish* const wish = ledger_->wish(ticket);
+    oracle::Write write{"request " + std::to_string(ticket), oracle::Reply::kUncertain};
+    if (wish == nullptr) {
+        violate(where, "S6", "nobody has made " + write.name);
+        return;
+    }
+    if (wish->refusal && wish->refusal != cfs::Refusal::kUncertain) {
+        const bool done = wish->refusal == cfs::Refusal::kNone;
+        write.reply = done ? oracle::Reply::kAcknowledged : oracle::Reply::kRefused;
+    }
+    for (const Ref ref : wish->applied) {
+        write.effects += ledger_->related(ref, wish->applied.back()) ? 1 : 0;
+    }
+    if (const auto breach = oracle::judge_effects(write)) {
+        violate(where, breach->property, breach->evidence);
     }
 }
 
 void FileHistory::on(const FileAnswered& event) {
-    const FileLedger::Wish* const wish = ledger_->wish(event.ticket);
-    if (wish == nullptr) {
-        violate(event.where, "S6", "an answer to a wish that nobody had");
+    applies("S6");
+    check_effects(event.where, event.ticket);
+    if (event.refusal != cfs::Refusal::kNone) {
         return;
     }
-    applies("S6");
-    const std::string ticket = "wish " + std::to_string(event.ticket);
-    if (event.refusal == cfs::Refusal::kNone) {
-        const auto ref = ledger_->turn(*wish, event.where.node);
-        const char* const excuse = ref && !ledger_->step(*ref).committed ? "an override" : nullptr;
-        applies("S3", ledger_->trusted() ? excuse : lost_majority(*ledger_));
-        if (!ref) {
-            violate(event.where, "S4", ticket + " acknowledged and not applied here");
-        } else if (!ledger_->related(*ref, ledger_->acknowledged())) {
-            lost(event.where, ref, event.epoch < ledger_->acknowledged_epoch() ? "Q4" : "S3",
-                 ticket + " acknowledged beside it");
-        }
-    } else if (event.refusal != cfs::Refusal::kUncertain && !wish->applied.empty()) {
-        violate(event.where, "S6", ticket + " refused, and had happened");
+    const std::string request = "request " + std::to_string(event.ticket);
+    const auto ref = ledger_->turn(event.ticket, event.where.node);
+    if (!ref) {
+        violate(event.where, "S4", request + " is acknowledged, and not applied here");
+        return;
     }
-}
-
-void FileHistory::check_wish(const Where& where, Ref ref, const FileLedger::Wish& wish) {
-    const std::string ticket = "wish " + std::to_string(ledger_->step(ref).ticket);
-    for (const Ref other : wish.applied) {
-        if (other != ref && ledger_->related(other, ref)) {
-            violate(where, "S6", ticket + " happened twice");
-        }
+    const char* const excuse = ledger_->step(*ref).committed ? nullptr : "an override";
+    applies("S3", ledger_->trusted() ? excuse : lost_majority(*ledger_));
+    if (!ledger_->related(*ref, ledger_->acknowledged())) {
+        check_loss(event.where, *ref, event.epoch < ledger_->acknowledged_epoch());
     }
-    if (wish.refusal && *wish.refusal != cfs::Refusal::kNone &&
-        *wish.refusal != cfs::Refusal::kUncertain) {
-        violate(where, "S6", ticket + " was refused, and happens");
+    const NodeMask disks = ledger_->holders(*ref) | ledger_->former_holders(*ref);
+    if (ledger_->disks_trusted() && !ledger_->may_suffice(event.where.node, disks)) {
+        violate(event.where, "S18",
+                request + " is acknowledged, and stored only by " + members_text(disks));
     }
 }
 
 void FileHistory::on(const FileApplied& event) {
-    if (!ledger_->fresh()) {
-        return;
+    const std::uint64_t ticket = ticket_of(event.record->kind, event.record->time);
+    if (ledger_->fresh() && ticket != 0) {
+        check_effects(event.where, ticket);
     }
-    const auto ref = ledger_->replica(event.where.node).applied;
-    const cfs::Record& record = *event.record;
-    const std::uint64_t ticket = ticket_of(record.kind, record.time);
-    if (const FileLedger::Wish* wish = ledger_->wish(ticket); wish != nullptr) {
-        check_wish(event.where, ref, *wish);
-    } else if (ticket != 0) {
-        violate(event.where, "S6", "nobody asked for what " + text(record.position) + " is");
-    }
-    // A replica that was cut off may still apply what its own epoch had ordered; nothing follows
-    // from it, and it will be put aside.
-    const Ref acknowledged = ledger_->acknowledged();
-    if (record.position.epoch >= ledger_->step(acknowledged).place.position.epoch &&
-        !ledger_->related(ref, acknowledged)) {
-        lost(event.where, ref, ledger_->power_cut_since() ? "S9" : "S3",
-             text(record.position) + " does not follow it");
+}
+
+void FileHistory::on(const FileAdopted& event) {
+    const Ref after = ledger_->replica(event.where.node).applied;
+    if (after != FileLedger::kRoot && ledger_->step(after).kind == 0 &&
+        !ledger_->strange(event.after)) {
+        violate(event.where, "S19", text(event.after) + " adopted, where no replica ever was");
+    } else if (applies("S7", lost_majority(*ledger_)) &&
+               !ledger_->may_suffice(event.where.node, event.members)) {
+        violate(event.where, "S7",
+                text(event.after) + " adopted in a view of " + members_text(event.members));
     }
 }
 
 void FileHistory::on(const FilesSettled& event) {
+    if (event.quiet && applies("S1", ledger_->disks_trusted() ? nullptr : kLostMajority)) {
+        std::vector<oracle::Ending>& nodes = endings_[event.members];
+        nodes.push_back({.digest = event.place.digest.words[0]});
+        if (const auto breach = oracle::judge_ending(nodes)) {
+            violate(event.where, breach->property,
+                    breach->evidence + ", here " + text(event.place));
+        }
+    }
     const auto ref = ledger_->find(event.place);
-    const Ref acknowledged = ledger_->acknowledged();
-    const bool there = ref && (event.quiet ? ledger_->follows(*ref, acknowledged)
-                                           : ledger_->related(*ref, acknowledged));
-    if (!there) {
-        lost(event.where, ref, ledger_->power_cut_since() ? "S9" : "S3",
-             "not in the state long after the heal");
+    const Ref last = ledger_->acknowledged();
+    if (!ref || !(event.quiet ? ledger_->follows(*ref, last) : ledger_->related(*ref, last))) {
+        check_loss(event.where, ref.value_or(FileLedger::kRoot), false);
     }
 }
 

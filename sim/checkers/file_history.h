@@ -1,8 +1,13 @@
-// S3, S6, S9 and Q4: what was acknowledged stays, whoever crashes and even when all lose their
-// power; what was refused never happened; what is uncertain happened on all or none, and nothing
-// twice (properties.md section 7).
+// What was acknowledged stays, whoever crashes and even when all lose their power (S3, S9, Q4), and
+// is on a quorum of disks (S18). What was refused never happens, and nothing twice (S6). A replica
+// takes only a real state, among enough others (S19, S7), and all end with the same one (S1).
+//
+// Histories that an override has parted are judged when they meet (file_sides.h).
 #pragma once
 
+#include <map>
+
+#include "sim/oracle/files.h"
 #include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
@@ -16,15 +21,17 @@ class FileHistory : public Checker {
     using Checker::on;
     void on(const FileAnswered& event) override;
     void on(const FileApplied& event) override;
+    void on(const FileAdopted& event) override;
     void on(const FilesSettled& event) override;
 
   private:
     using Ref = FileLedger::Ref;
-    void check_wish(const Where& where, Ref ref, const FileLedger::Wish& wish);
-    void lost(const Where& where, std::optional<Ref> state, const char* property,
-              const std::string& how);
+    void check_effects(const Where& where, std::uint64_t ticket);
+    // The node goes on from `state`, which lacks the last acknowledged operation.
+    void check_loss(const Where& where, Ref state, bool stale);
 
     const FileLedger* ledger_;
+    std::map<NodeMask, std::vector<oracle::Ending>> endings_;
 };
 
 }  // namespace sim

@@ -1,12 +1,11 @@
-// S4: writes are linearizable, with the index as witness; what a node shows never goes back but by
-// putting a tail aside (properties.md section 7).
+// S4: what a node shows includes its acknowledged writes, and goes back only when it takes another
+// history.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <vector>
 
-#include "sim/checkers/lost_majority.h"
 #include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
@@ -29,23 +28,6 @@ class FileOrder : public Checker {
         shown.in_epoch = shown.in_epoch || event.status->epoch != 0;
         shown.back = shown.back || event.status->obstacle == cfs::Obstacle::kNone;
     }
-    void on(const FileApplied& event) override {
-        const FileLedger::Wish* const wish =
-            ledger_->fresh() ? ledger_->wish(ticket_of(event.record->kind, event.record->time))
-                             : nullptr;
-        const cfs::Position& at = event.record->position;
-        if (wish == nullptr || !applies("S4", lost_majority(*ledger_))) {
-            return;
-        }
-        const FileLedger::Ref ref = ledger_->replica(event.where.node).applied;
-        const std::uint64_t before = ledger_->step(wish->acknowledged_before).place.position.index;
-        if (at.index <= before && !ledger_->parted_by_override(ref, wish->acknowledged_before)) {
-            violate(event.where, "S4",
-                    "wish " + std::to_string(event.record->time) + " at " + text(at) +
-                        ", asked for when index " + std::to_string(before) +
-                        " had been acknowledged");
-        }
-    }
     // What follows a tail that was put aside is another history.
     void on(const FileAdopted& event) override {
         FileLedger::Ref& shown = shown_[event.where.node].place;
@@ -67,6 +49,7 @@ class FileOrder : public Checker {
     void on(const FileRead& event) override {
         Shown& shown = shown_[event.where.node];
         const auto place = ledger_->find(event.place);
+        applies("S4");
         // What the disk had no room for, and nobody else had stored, the others go on without.
         const bool other = shown.reloaded && shown.in_epoch && place &&
                            (!drops_committed(shown.place, *place) ||

@@ -1,14 +1,12 @@
-// S27 and L20: with files_follow_quorum, cfsd does no worse than a model of pmxcfs. The model can
-// write whenever its ring is quorate, and at a merge it keeps the higher tree version.
+// L20: with files_follow_quorum, cfsd does no worse than a model of pmxcfs, which can write
+// whenever its ring is quorate.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "sim/checkers/lost_majority.h"
 #include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
@@ -36,26 +34,6 @@ class PmxcfsModel : public Checker {
             violate(event.where, "L20",
                     "quorate, and read-only for " + text(event.where.at - *since) + ": " +
                         cfs::to_string(nodes_[event.where.node].status.obstacle));
-        }
-    }
-    // A majority in service, and an administrator's choice, are the ledger's rejections.
-    void on(const FileAdopted& event) override {
-        const auto before = ledger_->find(event.before);
-        const auto after = ledger_->find(event.after);
-        if (!before || !after || ledger_->fork(*before, *after) == FileLedger::kRoot ||
-            !ledger_->parted_by_override(*before, *after) ||
-            !applies("S27", lost_majority(*ledger_))) {
-            return;
-        }
-        const auto binds = [this](FileLedger::Ref ref) {
-            return ledger_->step(ref).write && ledger_->step(ref).acknowledged &&
-                   ledger_->former_holders(ref) == 0 && !ledger_->rejected(ref);
-        };
-        if (ledger_->step(*after).version < ledger_->step(*before).version &&
-            std::ranges::any_of(ledger_->side(*before, *after), binds)) {
-            violate(
-                event.where, "S27",
-                text(event.before) + " is given up for the lower version of " + text(event.after));
         }
     }
 

@@ -36,15 +36,18 @@ bool was_created_on_both_sides(const PartedFiles& parted, const FileModel::File&
 
 }  // namespace
 
-std::string first_unsaved(const PartedFiles& parted, const std::vector<cfs::AsideEntry>& saved) {
+std::vector<oracle::Write> dropped_changes(const PartedFiles& parted,
+                                           const std::vector<cfs::AsideEntry>& saved) {
+    std::vector<oracle::Write> changes;
     for (const auto& [path, file] : parted.own->files()) {
         const auto has_it = [&name = path, &own = file](const cfs::AsideEntry& each) {
             return each.path == name && each.entry && own.has_content_of(*each.entry);
         };
         if (!is_below_locks(path + "/") && !has_same_content(file, file_at(*parted.fork, path)) &&
             !has_same_content(file, file_at(*parted.adopted, path)) &&
-            std::ranges::none_of(saved, has_it) && !was_created_on_both_sides(parted, file)) {
-            return "the content of " + path;
+            !was_created_on_both_sides(parted, file)) {
+            changes.push_back(
+                {.name = "the content of " + path, .saved = std::ranges::any_of(saved, has_it)});
         }
     }
     for (const auto& [path, file] : parted.fork->files()) {
@@ -56,11 +59,12 @@ std::string first_unsaved(const PartedFiles& parted, const std::vector<cfs::Asid
         const auto has_it = [&name = path](const cfs::AsideEntry& each) {
             return each.path == name && !each.entry;
         };
-        if (!is_below_locks(path) && undone && std::ranges::none_of(saved, has_it)) {
-            return "the removal of " + path;
+        if (!is_below_locks(path) && undone) {
+            changes.push_back(
+                {.name = "the removal of " + path, .saved = std::ranges::any_of(saved, has_it)});
         }
     }
-    return {};
+    return changes;
 }
 
 }  // namespace sim

@@ -1,4 +1,4 @@
-// What a replica loses without saving it when it takes another history (S21).
+// What a replica loses when it takes another history, and whether it has saved that (S21).
 #pragma once
 
 #include <string>
@@ -6,6 +6,7 @@
 
 #include "cfs/core/tree/image.h"
 #include "sim/checkers/file_model.h"
+#include "sim/oracle/files.h"
 
 namespace sim {
 
@@ -16,8 +17,9 @@ struct PartedFiles {
     const FileModel* adopted = nullptr;
 };
 
-// The first change, locks apart, that is neither adopted nor among `saved`; empty if there is none.
-[[nodiscard]] std::string first_unsaved(const PartedFiles& parted,
-                                        const std::vector<cfs::AsideEntry>& saved);
+// The changes of `own` that `adopted` lacks, locks apart. A replica cannot tell which of them were
+// acknowledged, so all count as such.
+[[nodiscard]] std::vector<oracle::Write> dropped_changes(const PartedFiles& parted,
+                                                         const std::vector<cfs::AsideEntry>& saved);
 
 }  // namespace sim

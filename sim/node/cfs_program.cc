@@ -109,11 +109,11 @@ void CfsProgram::start(const GroupWhere& at) {
 void CfsProgram::load(const GroupWhere& at) {
     auto loaded = store_.open(at.where.at);
     if (store_.forgot()) {
-        recorder_->report({"file-fail-stop", "S10", "a restart has lost the backlog", at.where});
+        recorder_->report({"file-history", "S10", "a restart has lost the backlog", at.where});
     }
     auto state = cfs::load(loaded.image);
     if (!state) {
-        recorder_->report({"file-fail-stop", "S10",
+        recorder_->report({"file-history", "S10",
                            std::string("what was stored is no state: ") + to_string(state.error()),
                            at.where});
         return;
@@ -320,7 +320,7 @@ void CfsProgram::watch_state(const Where& where) {
     if (!(seen_ == FilePlace{}) &&
         history.place(seen_.position, seen_.digest) != cfs::History::Place::kHere) {
         recorder_->report(
-            {"file-transfer", "S19", text(seen_) + " replaced, and nothing adopted", where});
+            {"file-history", "S19", text(seen_) + " replaced, and nothing adopted", where});
     }
     const auto& records = history.records();
     const auto from =
@@ -331,7 +331,7 @@ void CfsProgram::watch_state(const Where& where) {
         seen_ = {record->position, record->state};
     }
     if (!(seen_.digest == state.digest()) && !records.empty()) {
-        recorder_->report({"file-convergence", "S1",
+        recorder_->report({"file-history", "S1",
                            "at " + text(seen_) + " with another state than its last record says",
                            where});
     }

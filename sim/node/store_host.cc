@@ -49,7 +49,7 @@ void StoreHost::run(Instant now) {
             file_.clear();
         }
     }
-    tell(now, {.kind = StoreStep::Kind::kNothingToDo, .lag = backlog_->lag()});
+    tell(now, {.kind = StoreStep::Kind::kNothingToDo});
 }
 
 // An append that fails leaves a part of its bytes behind.
@@ -77,7 +77,6 @@ void StoreHost::report(Instant now, const cfs::Backlog::Report& report) {
 
 void StoreHost::tell(Instant now, StoreStep step) {
     step.where = {now, node_, 0};
-    step.file = file_;
     recorder_->tell_checkers(step);
 }
 

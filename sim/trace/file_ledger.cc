@@ -5,14 +5,8 @@
 #include <utility>
 
 #include "sim/trace/checker.h"
-#include "sim/trace/side_rule.h"
 
 namespace sim {
-
-static bool took_override(const FileLedger& ledger, FileLedger::Ref own, FileLedger::Ref other) {
-    return std::ranges::any_of(ledger.side(own, other),
-                               [&](FileLedger::Ref ref) { return ledger.step(ref).overridden; });
-}
 
 FileLedger::FileLedger(std::uint32_t nodes, const Votes& votes)
     : nodes_(nodes), votes_(votes), steps_(1), branches_(1), replicas_(nodes) {
@@ -64,11 +58,10 @@ std::vector<FileLedger::Ref> FileLedger::side(Ref own, Ref other) const {
 }
 
 bool FileLedger::parted_by_override(Ref a, Ref b) const {
-    const auto overridden = [this](Ref ref) {
-        return step(ref).overridden || step(ref).founded_by_override;
+    const auto overridden = [](const Step& each) {
+        return each.overridden || each.founded_by_override;
     };
-    return std::ranges::any_of(side(a, b), overridden) ||
-           std::ranges::any_of(side(b, a), overridden);
+    return side_has(a, b, overridden) || side_has(b, a, overridden);
 }
 
 // The step from a place to the next one, when it is not there yet.
@@ -107,7 +100,6 @@ void FileLedger::on(const FilesFailed& event) {
     Replica& replica = replicas_.at(event.where.node);
     replica.alive = false;
     replica.writable = false;
-    replica.run = {};
     replica.from_image = replica.from_image || event.fate == DiskFate::kCloned;
     // Of a stranger's disk an earlier state may come back.
     const bool goes_back = event.fate == DiskFate::kRestored || event.fate == DiskFate::kRolledBack;
@@ -137,8 +129,8 @@ void FileLedger::on(const FilesFailed& event) {
 void FileLedger::weigh_loss(const FileQuorum& quorum, bool emptied) {
     NodeMask promised = 0;
     std::uint64_t opened = 0;
-    for (const auto& [number, epoch] : epochs_) {
-        opened = quorum.majority(epoch.promised) ? number : opened;
+    for (const auto& [number, disks] : epochs_) {
+        opened = quorum.majority(disks) ? number : opened;
     }
     for (std::uint32_t other = 0; other < nodes_; ++other) {
         promised |= replicas_[other].promise >= opened ? mask_of(other) : 0;
@@ -154,8 +146,6 @@ void FileLedger::weigh_loss(const FileQuorum& quorum, bool emptied) {
 void FileLedger::on(const FileAsked& event) {
     Wish& wish = wishes_[event.ticket];
     wish.what = event.what;
-    wish.node = event.where.node;
-    wish.acknowledged_before = acknowledged_;
 }
 
 void FileLedger::on(const FileAnswered& event) {
@@ -188,7 +178,7 @@ void FileLedger::on(const FileAnswered& event) {
 
 void FileLedger::commit(Ref ref, const FileAnswered& event) {
     const bool other_side = event.epoch > acknowledged_epoch_ && !related(ref, acknowledged_) &&
-                            may_lack(ref, acknowledged_);
+                            parted_by_override(ref, acknowledged_);
     acknowledged_epoch_ = std::max(acknowledged_epoch_, event.epoch);
     if (follows(ref, acknowledged_) || other_side) {
         acknowledged_ = ref;
@@ -197,65 +187,12 @@ void FileLedger::commit(Ref ref, const FileAnswered& event) {
     }
 }
 
-bool FileLedger::may_lack(Ref state, Ref acknowledged) const {
-    const Ref parted = fork(state, acknowledged);
-    // New votes may have made another cluster the majority. The files that lose are saved (S21).
-    const Step& first = step(step(state).first);
-    const auto founded = first.overridden ? first.quorum : empty_override_.value_or(first.quorum);
-    if (parted == kRoot && begins_with_override(state) && !founded.same_votes(step(state).quorum)) {
-        return true;
-    }
-    const auto must_stay = [this, parted](Ref ref) {
-        return step(ref).write && committed(ref, parted) && former_holders(ref) == 0 &&
-               !rejected(ref);
-    };
-    return parted_by_override(state, acknowledged) &&
-           std::ranges::none_of(side(acknowledged, state), must_stay);
-}
-
 NodeMask FileLedger::voters(const FileQuorum& quorum) const {
     NodeMask alike = 0;
     for (std::uint32_t node = 0; node < nodes_; ++node) {
         alike |= replicas_[node].quorum.same_votes(quorum) ? mask_of(node) : 0;
     }
     return quorum.group & alike;
-}
-
-// Two clusters have only the votes that each was founded with, and no tie between them is broken.
-FileQuorum FileLedger::votes_at(Ref fork, Ref own) const {
-    FileQuorum quorum = step(fork == kRoot ? step(own).first : fork).quorum;
-    quorum.device = quorum.device || fork == kRoot;
-    return quorum;
-}
-
-bool FileLedger::begins_with_override(Ref ref) const {
-    const Step& first = step(step(ref).first);
-    return first.overridden || first.founded_by_override;
-}
-
-// New votes after an override make a side a majority for itself, but not against the other side.
-bool FileLedger::may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const {
-    const FileQuorum then = votes_at(fork(state, acknowledged), state);
-    const FileQuorum& now = replicas_.at(node).quorum;
-    // The half with the tie-break node has no quorum on its ring, so it may need an override too.
-    return overrides(node) || may_lack(state, acknowledged) ||
-           (parted_by_override(state, acknowledged) && !then.same_votes(now) &&
-            (!then.majority(voters(now)) ||
-             (then.half(voters(now)) && took_override(*this, state, acknowledged))));
-}
-
-bool FileLedger::committed(Ref ref, Ref fork) const {
-    const FileQuorum then = votes_at(fork, ref);
-    const NodeMask group = step(ref).quorum.group;
-    return step(ref).committed &&
-           (then.same_votes(step(ref).quorum) || (fork == kRoot && !begins_with_override(ref)) ||
-            (then.majority(group) && !(then.half(group) && took_override(*this, ref, fork))));
-}
-
-bool FileLedger::rejected(Ref ref) const {
-    return std::ranges::any_of(rejections_, [&](const Rejection& each) {
-        return follows(each.other, ref) && !follows(each.kept, ref);
-    });
 }
 
 void FileLedger::on(const FileSideChosen& event) {
@@ -267,11 +204,6 @@ void FileLedger::on(const FileSideChosen& event) {
     }
     // The administrator has replaced this cluster's files with those of another.
     trusted_ = trusted_ && !replicas_.at(event.kept).strange;
-    for (std::uint32_t node = 0; node < nodes_; ++node) {
-        if ((replicas_.at(event.where.node).quorum.group & mask_of(node)) != 0) {
-            rejections_.push_back({replicas_.at(event.kept).applied, replicas_[node].applied});
-        }
-    }
 }
 
 FileLedger::Ref FileLedger::acknowledged_by(std::uint64_t epoch) const {
@@ -285,18 +217,8 @@ std::optional<FileLedger::Ref> FileLedger::turn(const Wish& wish, std::uint32_t 
     return found == wish.applied.end() ? std::nullopt : std::optional(*found);
 }
 
-FileLedger::Epoch& FileLedger::begin(const cfs::Position& position, Ref parent) {
-    Epoch& epoch = epochs_[position.epoch];
-    if (step(parent).place.position.epoch < position.epoch && epoch.parent == kRoot) {
-        began_epoch_ = fresh_;
-        epoch.parent = parent;
-    }
-    return epoch;
-}
-
 void FileLedger::on(const FileApplied& event) {
     fresh_ = false;
-    began_epoch_ = false;
     const cfs::Record& record = *event.record;
     const Ref ref = put(event.before, {record.position, record.state});
     replicas_.at(event.where.node).applied = ref;
@@ -310,13 +232,11 @@ void FileLedger::on(const FileApplied& event) {
     made.quorum = quorum;
     made.quorum.group = voters(quorum);
     made.overridden = overrides(event.where.node);
-    made.founded_by_override = made.parent == kRoot && empty_override_.has_value();
+    made.founded_by_override = made.parent == kRoot && empty_override_;
     made.majority = !made.overridden || quorum.majority(quorum.group);
-    begin(record.position, made.parent);
     const std::uint64_t ticket = ticket_of(record.kind, record.time);
     if (const auto wish = wishes_.find(ticket); wish != wishes_.end()) {
         const WishRef& what = wish->second.what;
-        made.ticket = ticket;
         made.write = !what || (!what->lock && record.outcome.error == cfs::Errno::kOk);
         wish->second.applied.push_back(ref);
     }
@@ -341,10 +261,8 @@ void FileLedger::on(const FileStored& event) {
                                   ? replica.quorum
                                   : earlier.at(earlier.size() - event.vote_changes);
         replica.promise = event.promise;
-        if (replica.durable == kRoot && replica.promised_by.overrides()) {
-            empty_override_ = replica.promised_by;
-        }
-        epochs_[event.promise].promised |= mask_of(event.where.node);
+        empty_override_ |= replica.durable == kRoot && replica.promised_by.overrides();
+        epochs_[event.promise] |= mask_of(event.where.node);
     }
 }
 
@@ -357,13 +275,6 @@ void FileLedger::on(const FileStatus& event) {
     replica.writable = writable && !event.status->automatic_override;  // which keeps newcomers
     if (writable && !overrides(event.where.node)) {
         replica.regular = replica.quorum;
-    }
-    for (const Replica* other : side_rule::replicas_of(*this, writable ? group : 0)) {
-        replica.run.take_over(other->run);
-    }
-    replica.run.on(*event.status);
-    for (const auto& [kept, other] : side_rule::verdicts(*this, writable ? 0 : group)) {
-        rejections_.push_back({kept, other});
     }
 }
 
@@ -431,14 +342,6 @@ void FileLedger::trust_again(Ref settled) {
     backlogs_ = {};
     acknowledged_ = settled;
     acknowledged_in_ = {{acknowledged_epoch_, settled}};
-    for (auto& [ticket, wish] : wishes_) {
-        wish.acknowledged_before = kRoot;  // it may have been in another history
-    }
-}
-
-const FileLedger::Epoch* FileLedger::epoch(std::uint64_t number) const {
-    const auto found = epochs_.find(number);
-    return found == epochs_.end() ? nullptr : &found->second;
 }
 
 NodeMask FileLedger::holders(Ref ref) const {

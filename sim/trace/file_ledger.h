@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -30,7 +31,6 @@ class FileLedger {
         Ref parent = kRoot;
         Ref first = kRoot;         // of its history
         std::uint32_t branch = 0;  // steps without a sibling between them share one
-        std::uint64_t ticket = 0;  // its operation's; 0: no caller's
         std::uint8_t kind = 0;
         bool write = false;         // a caller's successful operation, and not on a lock
         std::uint64_t version = 0;  // of the tree
@@ -46,40 +46,8 @@ class FileLedger {
     };
     struct Wish {
         WishRef what;
-        std::uint32_t node = 0;
-        Ref acknowledged_before = kRoot;      // acknowledged() when it was asked
         std::optional<cfs::Refusal> refusal;  // answered so
         std::vector<Ref> applied;             // where it had its turn: once in every branch
-    };
-    // What a cfsd has done since it started.
-    struct Run {
-        std::uint64_t first_epoch = 0;  // in which it was writable; 0: none
-        // Of the epochs without an override in which it was writable, since it last refused writes.
-        NodeMask last_synced = 0;
-        NodeMask ever_synced = 0;
-        NodeMask ever_members = 0;  // also of those that the other members had been in
-        bool outlasted = false;     // one of these has been missing from a later epoch
-
-        void on(const cfs::Status& status) {
-            const bool writable = status.obstacle == cfs::Obstacle::kNone;
-            first_epoch = first_epoch == 0 && writable ? status.epoch : first_epoch;
-            if (status.override_epoch || (!writable && !status.keeps_modes() && !status.holding)) {
-                *this = {first_epoch};
-            } else if (writable) {
-                last_synced = mask_of_ids(status.synced);
-                ever_synced |= last_synced;
-                ever_members |= mask_of_ids(status.members);
-                outlasted = outlasted || ever_members != last_synced;
-            }
-        }
-        void take_over(const Run& other) {
-            ever_members |= other.ever_members;
-            outlasted = outlasted || other.outlasted;
-        }
-        // It has shared an epoch with one of `group` that has been away.
-        [[nodiscard]] bool stayed(NodeMask group) const {
-            return (group & ever_synced & ~last_synced) != 0;
-        }
     };
     struct Replica {
         bool alive = false;
@@ -94,14 +62,9 @@ class FileLedger {
         FileQuorum regular;         // when it was last writable without an override
         std::vector<FileQuorum> earlier_quorums;
         bool writable = false;
-        Run run;
         // Commits that it ended while writable, since its disk was new.
         std::uint64_t commits = 0;
         std::vector<Ref> forgotten;  // what its disk held each time that it was lost or replaced
-    };
-    struct Epoch {
-        Ref parent = kRoot;     // of its first operation
-        NodeMask promised = 0;  // disks that ever held this very promise
     };
 
     FileLedger(std::uint32_t nodes, const Votes& votes);
@@ -129,11 +92,16 @@ class FileLedger {
     [[nodiscard]] Ref fork(Ref a, Ref b) const;
     // The steps that the history of `own` has and that of `other` lacks, the last one first.
     [[nodiscard]] std::vector<Ref> side(Ref own, Ref other) const;
+    // Whether one of those steps passes the test.
+    template <typename Test>
+    [[nodiscard]] bool side_has(Ref own, Ref other, const Test& test) const {
+        return std::ranges::any_of(side(own, other),
+                                   [&](Ref ref) { return std::invoke(test, step(ref)); });
+    }
     // One of the two histories has a step made under an override that the other lacks.
     [[nodiscard]] bool parted_by_override(Ref a, Ref b) const;
-    // Whether the step that was published last was new, and began a new epoch.
+    // Whether the step that was published last was new.
     [[nodiscard]] bool fresh() const noexcept { return fresh_; }
-    [[nodiscard]] bool began_epoch() const noexcept { return began_epoch_; }
     [[nodiscard]] std::size_t steps() const noexcept { return steps_.size() - 1; }
     // There is a stranger among them, and the rest have no majority to outvote it; ties between the
     // files of two clusters are not broken.
@@ -155,8 +123,6 @@ class FileLedger {
         const Wish* const asked = wish(ticket);
         return asked == nullptr ? std::nullopt : turn(*asked, node);
     }
-    [[nodiscard]] const std::map<std::uint64_t, Wish>& wishes() const noexcept { return wishes_; }
-    [[nodiscard]] const Epoch* epoch(std::uint64_t number) const;
     // The disks that hold it, and those that did until they were lost or replaced.
     [[nodiscard]] NodeMask holders(Ref ref) const;
     [[nodiscard]] NodeMask former_holders(Ref ref) const;
@@ -175,18 +141,10 @@ class FileLedger {
     [[nodiscard]] Ref acknowledged() const noexcept { return acknowledged_; }
     // The furthest one that was acknowledged so in this epoch or in those before it.
     [[nodiscard]] Ref acknowledged_by(std::uint64_t epoch) const;
-    // Whether a majority may be in the history of `state`, which lacks `acknowledged`. It may when
-    // an override parted the two, and every write that it lacks was acknowledged under an override,
-    // lost one of its disks, or was rejected by an administrator.
-    [[nodiscard]] bool may_lack(Ref state, Ref acknowledged) const;
-    // Whether that is so, or `node` is on a side that is judged only when the sides meet.
-    [[nodiscard]] bool may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const;
-    // It was acknowledged without an override, in a group that is a majority by the votes at
-    // `fork`.
-    [[nodiscard]] bool committed(Ref ref, Ref fork) const;
-    // An administrator was shown a history with this step, and chose one without it. Or the
-    // history has met one that may be kept instead (side_rule.h).
-    [[nodiscard]] bool rejected(Ref ref) const;
+    // Whether `node`, in `state`, is on a side that is judged only when the sides meet.
+    [[nodiscard]] bool may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const {
+        return overrides(node) || parted_by_override(state, acknowledged);
+    }
     [[nodiscard]] std::uint64_t acknowledged_epoch() const noexcept { return acknowledged_epoch_; }
     [[nodiscard]] std::uint64_t acknowledgements() const noexcept { return acknowledgements_; }
     [[nodiscard]] std::uint64_t overridden_writes() const noexcept { return overridden_writes_; }
@@ -206,12 +164,8 @@ class FileLedger {
   private:
     // The group without its members that have other votes configured: those promise nothing.
     [[nodiscard]] NodeMask voters(const FileQuorum& quorum) const;
-    // In force where the history of `own` parted from another at `fork`.
-    [[nodiscard]] FileQuorum votes_at(Ref fork, Ref own) const;
-    [[nodiscard]] bool begins_with_override(Ref ref) const;  // its history
     Ref put(const FilePlace& before, const FilePlace& after);
     Ref known(const FilePlace& place);
-    Epoch& begin(const cfs::Position& position, Ref parent);
     void commit(Ref ref, const FileAnswered& event);
     void weigh_loss(const FileQuorum& quorum, bool emptied);
     // The replica is from an image whose votes make it a majority alone, and a node outside its
@@ -240,15 +194,9 @@ class FileLedger {
     std::vector<FilePlace> strange_;
     std::vector<Replica> replicas_;
     std::map<std::uint64_t, Wish> wishes_;
-    std::map<std::uint64_t, Epoch> epochs_;
-    struct Rejection {
-        Ref kept = kRoot;
-        Ref other = kRoot;
-    };
-    std::vector<Rejection> rejections_;
+    std::map<std::uint64_t, NodeMask> epochs_;  // the disks that ever held each promise
     std::size_t choices_ = 0;
-    // The votes by which an empty replica has last promised under an override.
-    std::optional<FileQuorum> empty_override_;
+    bool empty_override_ = false;  // an empty replica has promised under an override
     Ref acknowledged_ = kRoot;
     std::map<std::uint64_t, Ref> acknowledged_in_;  // the furthest of each epoch
     std::uint64_t acknowledged_epoch_ = 0;
@@ -263,7 +211,6 @@ class FileLedger {
     NodeMask settled_ = 0;           // nodes that have said at that instant where they are
     std::optional<Ref> settled_on_;  // what all of them have; absent: they are in several histories
     bool fresh_ = false;
-    bool began_epoch_ = false;
 };
 
 }  // namespace sim

@@ -18,16 +18,14 @@ struct StoreStep {
         kCommitEnded,  // with `ok`
         kFileWritten,  // with `ok`
         kReported,     // the replica is told whether its batch is stored, with `ok`
-        kNothingToDo,  // for now, with `lag`
+        kNothingToDo,  // for now
     };
 
     Where where{};
     Kind kind{};
     bool ok = true;
     std::shared_ptr<const cfs::Batch> batch{};
-    cfs::DiskLag lag{};
     // These are valid while the event is published.
-    cfs::Bytes file{};  // after the step; empty if there is none
     const cfs::Store::Loaded* stored = nullptr;
     const cfs::Replay* replay = nullptr;
 };

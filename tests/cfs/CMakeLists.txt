@@ -21,7 +21,7 @@ quorate_test(cfs_transfer_test
     DEPENDS cfs_core)
 # Replicas on a ring in memory.
 add_library(cfs_test_cluster STATIC cluster.cc cluster_checks.cc)
-target_link_libraries(cfs_test_cluster PUBLIC cfs_core PRIVATE GTest::gtest quorate_test_options)
+target_link_libraries(cfs_test_cluster PUBLIC cfs_core sim_oracle PRIVATE GTest::gtest quorate_test_options)
 target_precompile_headers(cfs_test_cluster REUSE_FROM quorate_test_pch)
 quorate_test(cfs_replica_test
     replica_test.cc replica_catch_up_test.cc replica_disk_test.cc replica_refusal_test.cc replica_votes_test.cc
@@ -46,7 +46,7 @@ quorate_test(cfs_replica_mutants_test
     replica_mutants_test.cc other_cluster_test.cc replica_schedule.cc cluster.cc cluster_checks.cc
     diverged_test.cc lost_changes_test.cc
     # stdc++ first, or lld takes a std::string function for GoogleTest from the replica in cfs_core.
-    DEPENDS cfs_replica_with_mutants stdc++ cfs_core)
+    DEPENDS cfs_replica_with_mutants stdc++ cfs_core sim_oracle)
 target_compile_definitions(cfs_replica_mutants_test PRIVATE QUORATE_MUTANTS)
 quorate_test(cfs_replica_fuzz_test
     replica_fuzz_test.cc

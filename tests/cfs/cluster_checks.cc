@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "cfs/core/replica/promise_record.h"
+#include "sim/oracle/files.h"
 #include "tests/cfs/cluster.h"
 
 namespace cfs::testing {
@@ -17,6 +18,17 @@ Voting votes_of_epoch(const Cluster::Node& node) {
         return node.voting;
     }
     return std::ranges::max(record->earlier.entries(), {}, &EarlierVotes::Entry::epoch).voting;
+}
+
+sim::oracle::Reply reply_of(const std::optional<Answer>& answer) {
+    using sim::oracle::Reply;
+    if (!answer || answer->refusal == Refusal::kUncertain) {
+        return Reply::kUncertain;
+    }
+    if (answer->refusal != Refusal::kNone) {
+        return Reply::kRefused;
+    }
+    return answer->outcome.error == Errno::kOk ? Reply::kAcknowledged : Reply::kUncertain;
 }
 
 }  // namespace
@@ -119,31 +131,26 @@ bool Cluster::can_go_on(const std::vector<std::uint32_t>& nodes) {
 }
 
 void Cluster::check_final() {
+    const auto note = [this](const sim::oracle::Verdict& breach) {
+        if (breach) {
+            fail(breach->property + (": " + breach->evidence));
+        }
+    };
+    std::vector<sim::oracle::Ending> endings;
+    for (const auto& [id, node] : nodes_) {
+        endings.push_back({.digest = node.replica->state().digest().words[0]});
+    }
+    note(sim::oracle::judge_ending(endings));
     const State& first = nodes_.begin()->second.replica->state();
-    std::map<std::string, int> made;
+    std::map<std::string, std::size_t> made;  // as far as the history remembers
     for (const Record& record : first.history().records()) {
         made[record.subject] += record.outcome.error == Errno::kOk ? 1 : 0;
-        if (!record.subject.empty() && made[record.subject] > 1) {
-            fail("S6: " + record.subject + " was done twice");
-        }
-    }
-    for (const auto& [id, node] : nodes_) {
-        if (node.replica->state().digest() != first.digest()) {
-            fail("S2: replicas differ at the end");
-        }
     }
     for (const auto& [ticket, asked] : asked_) {
-        const bool acknowledged = asked.answer && asked.answer->refusal == Refusal::kNone &&
-                                  asked.answer->outcome.error == Errno::kOk;
-        const bool there = first.tree().resolve(asked.subject) != nullptr;
-        if (acknowledged && !asked.subject.empty() && !there) {
-            fail("S3: " + asked.subject + " was acknowledged and is lost");
-        }
-        const bool certain = asked.answer && (asked.answer->refusal == Refusal::kNotWritable ||
-                                              asked.answer->refusal == Refusal::kBusy ||
-                                              asked.answer->refusal == Refusal::kDiskFull);
-        if (certain && !asked.subject.empty() && there) {
-            fail("S6: " + asked.subject + " was refused and is there");
+        if (!asked.subject.empty()) {
+            const bool there = first.tree().resolve(asked.subject) != nullptr;
+            const std::size_t effects = there ? std::max<std::size_t>(made[asked.subject], 1) : 0;
+            note(sim::oracle::judge({asked.subject, reply_of(asked.answer), effects}, {}));
         }
     }
 }

@@ -1,5 +1,5 @@
 // Seeds draw what administrators do in an outage. At each meeting, the files that stay are compared
-// with those that pmxcfs would keep. The judge sees only disks, cables, logs, and which nodes can
+// with those that pmxcfs would keep. The oracle sees only disks, cables, logs, and which nodes can
 // write.
 //
 // OUTAGE_SEED and OUTAGE_SEEDS choose the first seed and their number.
@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sim/oracle/files.h"
 #include "tests/cfs/proxmox_site.h"
 
 namespace cfs::testing {
@@ -214,35 +215,39 @@ class OutageStory {
             return {};
         }
         log_ += " keep v" + std::to_string(kept->holding.version);
-        // A disk cannot show that its very last write was acknowledged.
-        const bool as_pmxcfs = kept->holding.version + 1 >= newest->version;
-        if (!as_pmxcfs && !(kept->serving && newest->service == kept->holding.service)) {
-            wrong_ = "pmxcfs keeps version " + std::to_string(newest->version);
-        }
         const auto sides = sides_of(ring);
-        const auto has_lost = [&](const Machine* side) { return side->holding.files != files; };
-        for (const Machine* side : sides) {
-            if (side->serving && has_lost(side) && std::ranges::all_of(sides, [&](auto* other) {
-                    return other->holding.service == side->holding.service;
-                })) {
-                wrong_ = "a majority in unbroken service has lost";
+        for (const std::uint32_t id : ring) {
+            const Machine& own = machines_.at(id);
+            const auto shares_service = [&](const Machine* side) {
+                return side->holding.service == own.holding.service;
+            };
+            // A disk cannot show that its very last write was acknowledged.
+            const sim::oracle::Meeting meeting{
+                .overridden = true,
+                .kept = {.wrote = true,
+                         .version = kept->holding.version + 1,
+                         .in_service = kept->serving && newest->service == kept->holding.service},
+                .lost = {.version = own.holding.version,
+                         .in_service = own.serving && own.holding.files != files &&
+                                       std::ranges::count(sides, &own) != 0 &&
+                                       std::ranges::all_of(sides, shares_service)}};
+            note(id, sim::oracle::judge_loss("its state", meeting));
+            for (const std::string& name : own.holding.files) {
+                if (!files.contains(name) && !kept->holding.writes.contains(name)) {
+                    note(id, sim::oracle::judge_saving(
+                                 {.name = name,
+                                  .saved = own.holding.imported || site_.has_saved(id, name)}));
+                }
             }
         }
+        const auto has_lost = [&](const Machine* side) { return side->holding.files != files; };
+        const bool as_pmxcfs = kept->holding.version + 1 >= newest->version;
         (as_pmxcfs ? by_version : by_service) += std::ranges::any_of(sides, has_lost) ? 1 : 0;
-        for (const std::uint32_t id : ring) {
-            check_saved(id, kept->holding);
-        }
         return kept->holding;
     }
 
-    void check_saved(std::uint32_t id, const Holding& kept) {
-        const Holding& own = machines_.at(id).holding;
-        for (const std::string& name : own.files) {
-            if (!own.imported && !kept.files.contains(name) && !kept.writes.contains(name) &&
-                !site_.has_saved(id, name)) {
-                wrong_ = "node " + std::to_string(id) + " has not saved " + name;
-            }
-        }
+    void note(std::uint32_t id, const sim::oracle::Verdict& breach) {
+        wrong_ += breach ? "node " + std::to_string(id) + ": " + breach->evidence + ". " : "";
     }
 
     std::mt19937_64 random_;

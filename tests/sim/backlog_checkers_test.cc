@@ -1,15 +1,12 @@
-// The checkers of the backlog: each passes a history that keeps its promises, and catches one that
-// breaks them.
+// The checker of the backlog passes a history that keeps its promises, and catches one that does
+// not.
 #include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
-#include <utility>
-#include <vector>
 
 #include <gtest/gtest.h>
 
-#include "sim/checkers/backlog_content.h"
 #include "sim/checkers/backlog_timing.h"
 #include "sim/trace/recorder.h"
 
@@ -45,10 +42,8 @@ class Host {
   public:
     explicit Host(const Options& options) {
         recorder_.add_checker<BacklogTiming>(options);
-        recorder_.add_checker<BacklogContent>(1U);
         const cfs::Store::Loaded stored;
         const cfs::Replay replay;
-        end_ = cfs::StoreFingerprint::of(stored);
         tell({.kind = Kind::kOpened, .stored = &stored, .replay = &replay});
         cfs::Status status;
         status.obstacle = cfs::Obstacle::kNone;
@@ -56,28 +51,22 @@ class Host {
     }
 
     void wait(Duration time) { now_ += time; }
-    [[nodiscard]] Instant now() const { return now_; }
     void add(const cfs::Batch& batch) { tell({.kind = Kind::kAdded, .batch = share(batch)}); }
     void begin(const cfs::Batch& batch) {
         tell({.kind = Kind::kCommitBegan, .batch = share(batch)});
     }
     void end(bool ok) { tell({.kind = Kind::kCommitEnded, .ok = ok}); }
-    void write(const cfs::Batch& batch) {
-        file_ = file_.empty() ? cfs::backlog_header() : file_;
-        cfs::append_segment(file_, std::exchange(end_, end_.after(batch)), batch);
-        tell({.kind = Kind::kFileWritten});
-    }
+    void write() { tell({.kind = Kind::kFileWritten}); }
     void refuse_write() { tell({.kind = Kind::kFileWritten, .ok = false}); }
-    void remove_file() { file_.clear(); }
     void report() { tell({.kind = Kind::kReported}); }
-    void rest(const cfs::DiskLag& lag) { tell({.kind = Kind::kNothingToDo, .lag = lag}); }
+    void rest() { tell({.kind = Kind::kNothingToDo}); }
 
     // The disk is still busy with the first batch, which is reported after `time`.
-    void report_first_after(Duration time, const cfs::Batch& written = creation(1)) {
+    void report_first_after(Duration time) {
         add(creation(1));
         begin(creation(1));
         wait(time);
-        write(written);
+        write();
         report();
     }
 
@@ -92,22 +81,17 @@ class Host {
     }
     void tell(StoreStep step) {
         step.where = {now_, 0, 0};
-        step.file = file_;
         recorder_.tell_checkers(step);
     }
 
     Recorder recorder_{Seq{0}, 1};
     Instant now_{};
-    std::vector<std::byte> file_;
-    cfs::StoreFingerprint end_;
 };
-
-constexpr cfs::DiskLag kOneBehind{.reported_since = Instant{}, .changes = 1, .open_since = {}};
 
 std::string first_report(const Options& options, Duration after) {
     Host host(options);
     host.report_first_after(after);
-    host.rest(kOneBehind);
+    host.rest();
     return host.verdict();
 }
 
@@ -134,7 +118,7 @@ TEST(BacklogTiming, NothingIsReportedEarlyAfterAFailure) {
     host.report_first_after(50ms);
     host.end(false);
     host.add(creation(2));
-    host.write(creation(2));
+    host.write();
     host.report();
     EXPECT_EQ(host.verdict(), "B1");
 }
@@ -146,90 +130,8 @@ TEST(BacklogTiming, ALaterBatchWaitsOnlyAtTheLimit) {
         Host host(options);
         host.report_first_after(50ms);
         host.add(creation(2));
-        host.rest({.reported_since = Instant{}, .changes = 1, .open_since = host.now()});
+        host.rest();
         EXPECT_EQ(host.verdict(), limit == 400 ? "" : "B2");
-        host.write(creation(2));
-        EXPECT_EQ(host.verdict(), limit == 400 ? "B4" : "B2");
-    }
-}
-
-TEST(BacklogTiming, AFailedCommitIsRepeatedAfterASecond) {
-    for (const Duration after : {10ms, 1000ms, 1500ms}) {
-        Host host(following());
-        host.report_first_after(50ms);
-        host.end(false);
-        host.rest(kOneBehind);
-        host.wait(after);
-        host.begin(creation(1));
-        EXPECT_EQ(host.verdict(), after == 1s ? "" : "B4");
-    }
-}
-
-TEST(BacklogTiming, TheFileExistsJustWhileTheDiskIsBehind) {
-    for (const int story : {0, 1, 2, 3}) {
-        const bool synced = (story & 1) != 0;
-        const bool removed = (story & 2) != 0;
-        Host host(following());
-        host.report_first_after(50ms);
-        if (synced) {
-            host.end(true);
-        }
-        if (removed) {
-            host.remove_file();
-        }
-        host.rest(synced ? cfs::DiskLag{} : kOneBehind);
-        EXPECT_EQ(host.verdict(), synced == removed ? "" : "B4");
-    }
-}
-
-TEST(BacklogTiming, TheLagIsReportedTruly) {
-    Host host(following());
-    host.report_first_after(50ms);
-    host.rest({.reported_since = host.now(), .changes = 1, .open_since = {}});
-    EXPECT_EQ(host.verdict(), "B4");
-}
-
-TEST(BacklogContent, TheFileHasAllOfAReportedBatch) {
-    cfs::Batch without_file = creation(1);
-    without_file.changes.clear();
-    cfs::Batch with_promise = creation(1);
-    with_promise.promise = cfs::Promise{7, {}};
-    cfs::Batch with_saved = creation(1);
-    with_saved.aside.emplace();
-    for (const cfs::Batch& written : {without_file, with_promise, with_saved}) {
-        Host host(following());
-        host.report_first_after(50ms, written);
-        host.rest(kOneBehind);
-        EXPECT_EQ(host.verdict(), "B3");
-    }
-}
-
-TEST(BacklogContent, AMergedBatchStoresAllOfIt) {
-    cfs::Batch without_file = creation(1);
-    without_file.changes.clear();
-    Host host(following(0ms));
-    host.add(creation(1));
-    host.write(creation(1));
-    host.report();
-    host.begin(without_file);
-    host.rest(kOneBehind);
-    EXPECT_EQ(host.verdict(), "");
-    host.end(true);
-    EXPECT_EQ(host.verdict(), "B3");
-}
-
-TEST(BacklogContent, OnlyTheRootMayChangeBeforeTheDiskHasIt) {
-    for (const bool root : {true, false}) {
-        cfs::Batch batch = creation(1);
-        cfs::TreeChange& change = batch.changes.front();
-        change.before = change.after;
-        change.inode = root ? cfs::kRootInode : change.inode;
-        Host host(following(0ms));
-        host.add(creation(1));
-        host.write(creation(1));
-        host.report();
-        host.begin(batch);
-        EXPECT_EQ(host.verdict(), root ? "" : "B3");
     }
 }
 

@@ -32,41 +32,6 @@ TEST(FileCheckers, AreSilentOnAGoodHistory) {
     EXPECT_EQ(h.property(), "");
 }
 
-// Node 3 catches up in epoch 1 on a slow disk. What it was given is lost with the power of node 2,
-// before anybody stored it, and the others go on without node 3.
-TEST(FileCheckers, LetWhoWasCutOffEndWhatItBegan) {
-    FileTale h;
-    h.form_files();
-    h.apply(1, h.ask(1));
-    const FilePlace given = h.place(1);
-    h.crash(1);
-    h.start(1);
-    h.open(2, 0b011);
-    static_cast<void>(h.write(0, 0b011));
-    h.adopt(2, given, 0b111, 1);
-    EXPECT_EQ(h.property(), "");
-    h.adopt(2, given, 0b111, 2);
-    EXPECT_EQ(h.property(), "S7");
-}
-
-// Node 3 has stored more than the others, who have waited for its word in vain. Only once.
-TEST(FileCheckers, LetWhoWasSilentGiveUpMore) {
-    FileTale h;
-    h.form_files();
-    const FilePlace older = h.place(2);
-    h.apply(2, h.ask(2));
-    const FilePlace newer = h.place(2);
-    h.publish(FileNotice{FileTale::at(0), cfs::Notice::Kind::kMemberSilent, id_of(2)});
-    h.publish(FileRead{FileTale::at(2), 0, newer});
-    h.adopt(2, older);
-    h.open(2);
-    static_cast<void>(h.write(0));
-    h.publish(FileRead{FileTale::at(2), 0, h.place(2)});
-    EXPECT_EQ(h.property(), "");
-    h.publish(FileAdopted{FileTale::at(2), newer, older, 0b111, 1});
-    EXPECT_EQ(h.property(), "S7");
-}
-
 // Node 3 writes alone by an administrator's word; what it wrote is put aside when it returns.
 TEST(FileCheckers, JudgeByTheNodeListAgainAfterAnOverride) {
     FileTale h;
@@ -76,9 +41,8 @@ TEST(FileCheckers, JudgeByTheNodeListAgainAfterAnOverride) {
     h.vote(3);
     h.open(3, 0b011);
     static_cast<void>(h.write(0, 0b011));
-    h.publish(FileNotice{FileTale::at(2), cfs::Notice::Kind::kTailAside});
+    h.open(4);
     h.adopt(2, h.place(0));
-    h.open(3, 0b100);
     h.store(2);
     h.settle();
     EXPECT_EQ(h.property(), "");
@@ -94,61 +58,26 @@ TEST_P(PlantedFileBug, IsCaught) {
     EXPECT_EQ(h.property(), GetParam().property);
 }
 
-cfs::Record record_at(std::uint64_t epoch, std::uint64_t index, std::uint64_t ticket) {
-    cfs::Record record;
-    record.position = {epoch, index};
-    record.id = {id_of(0), cfs::Life{1}, ticket};
-    record.kind = 1;
-    record.time = ticket;
-    record.state.words[0] = mix(ticket);
-    return record;
-}
-
-INSTANTIATE_TEST_SUITE_P(
-    State, PlantedFileBug,
-    ::testing::Values(PlantedInFiles{"TwoStatesAtOnePosition", "S1",
-                                     [](FileTale& h) {
-                                         const std::uint64_t ticket = h.ask(0);
-                                         h.apply(0, ticket);
-                                         h.tell(1, record_at(1, 3, ticket));
-                                     }},
-                      PlantedInFiles{"TwoOperationsAtOnePosition", "S2",
-                                     [](FileTale& h) {
-                                         h.apply(0, h.ask(0));
-                                         h.apply(1, h.ask(1));
-                                     }},
-                      PlantedInFiles{"AnIndexLeftOut", "S2",
-                                     [](FileTale& h) { h.tell(0, record_at(1, 4, h.ask(0))); }},
-                      PlantedInFiles{"AnEpochThatFalls", "S2",
-                                     [](FileTale& h) { h.tell(0, record_at(0, 3, h.ask(0))); }},
-                      PlantedInFiles{"NotTheSameAtTheEnd", "S1",
-                                     [](FileTale& h) {
-                                         h.apply(0, h.ask(0));
-                                         h.settle();
-                                     }},
-                      PlantedInFiles{"AMixAdopted", "S19",
-                                     [](FileTale& h) {
-                                         h.adopt(2, {{1, 3}, {{1, 2, 3, 4}}});
-                                     }},
-                      PlantedInFiles{"AdoptedWithoutAMajority", "S7",
-                                     [](FileTale& h) { h.adopt(2, h.place(2), 0b100); }},
-                      PlantedInFiles{"NewerStateGivenUp", "S7",
-                                     [](FileTale& h) {
-                                         const FilePlace older = h.place(0);
-                                         static_cast<void>(h.write(0));
-                                         h.adopt(0, older);
-                                     }},
-                      PlantedInFiles{
-                          "AcknowledgedGivenUp", "S7",
-                          [](FileTale& h) {
-                              h.apply(2, h.ask(2));
-                              h.open(2, 0b011);
-                              static_cast<void>(h.write(0, 0b011));
-                              h.crash(1);
-                              h.publish(FilesStarted{FileTale::at(1), {}, 2});
-                              h.publish(FileAdopted{FileTale::at(1), {}, h.place(2), 0b111, 2});
-                          }}),
-    [](const auto& bug) { return bug.param.name; });
+INSTANTIATE_TEST_SUITE_P(State, PlantedFileBug,
+                         ::testing::Values(PlantedInFiles{"NotTheSameAtTheEnd", "S1",
+                                                          [](FileTale& h) {
+                                                              h.apply(0, h.ask(0));
+                                                              h.settle();
+                                                          }},
+                                           PlantedInFiles{"AMixAdopted", "S19",
+                                                          [](FileTale& h) {
+                                                              h.adopt(2, {{1, 3}, {{1, 2, 3, 4}}});
+                                                          }},
+                                           PlantedInFiles{
+                                               "AdoptedWithoutAMajority", "S7",
+                                               [](FileTale& h) { h.adopt(2, h.place(2), 0b100); }},
+                                           PlantedInFiles{"NewerStateGivenUp", "S3",
+                                                          [](FileTale& h) {
+                                                              const FilePlace older = h.place(0);
+                                                              static_cast<void>(h.write(0));
+                                                              h.adopt(0, older);
+                                                          }}),
+                         [](const auto& bug) { return bug.param.name; });
 
 INSTANTIATE_TEST_SUITE_P(
     Acknowledged, PlantedFileBug,
@@ -156,7 +85,7 @@ INSTANTIATE_TEST_SUITE_P(
                                      [](FileTale& h) {
                                          static_cast<void>(h.write(0, 0b011));
                                          h.open(2, 0b111);
-                                         h.apply(2, h.ask(2));
+                                         h.settle(0b100);
                                      }},
                       PlantedInFiles{"LostWithThePowerOfAll", "S9",
                                      [](FileTale& h) {
@@ -166,7 +95,7 @@ INSTANTIATE_TEST_SUITE_P(
                                              h.start(node);
                                          }
                                          h.open(2, 0b111);
-                                         h.apply(2, h.ask(2));
+                                         h.settle(0b100);
                                      }},
                       PlantedInFiles{"MissingAtTheEnd", "S3",
                                      [](FileTale& h) {
@@ -198,12 +127,6 @@ INSTANTIATE_TEST_SUITE_P(
                                          h.apply(1, ticket);
                                          h.store(1);
                                          h.answer(0, ticket);
-                                     }},
-                      PlantedInFiles{"OrderedBeforeWhatWasDoneBefore", "S4",
-                                     [](FileTale& h) {
-                                         h.open(2, 0b011);
-                                         static_cast<void>(h.write(1, 0b011));
-                                         h.tell(2, record_at(1, 3, h.ask(0)));
                                      }},
                       PlantedInFiles{"ReadersGoBack", "S4",
                                      [](FileTale& h) {
@@ -239,81 +162,17 @@ INSTANTIATE_TEST_SUITE_P(
 
 INSTANTIATE_TEST_SUITE_P(
     Authority, PlantedFileBug,
-    ::testing::Values(
-        PlantedInFiles{"OneDiskOnly", "S18", [](FileTale& h) { h.write(0, 0b001); }},
-        PlantedInFiles{"AppliedWithoutPromises", "S8",
-                       [](FileTale& h) {
-                           h.open(2, 0b001);
-                           h.apply(0, h.ask(0));
-                       }},
-        PlantedInFiles{"OldEpochBesideTheNew", "Q4",
-                       [](FileTale& h) {
-                           const std::uint64_t ticket = h.ask(2);
-                           h.apply(2, ticket);
-                           h.open(2, 0b011);
-                           static_cast<void>(h.write(0, 0b011));
-                           h.publish(FileAnswered{FileTale::at(2), ticket, {}, {}, 1});
-                       }},
-        PlantedInFiles{"WritableAlone", "Q6",
-                       [](FileTale& h) {
-                           cfs::Status status;
-                           status.obstacle = cfs::Obstacle::kNone;
-                           status.epoch = 1;
-                           status.synced = {id_of(0)};
-                           h.publish(FileStatus{FileTale::at(0), &status});
-                       }},
-        PlantedInFiles{"OverrideOfNobody", "Q9",
-                       [](FileTale& h) {
-                           cfs::Status status;
-                           status.obstacle = cfs::Obstacle::kNone;
-                           status.override_epoch = true;
-                           h.publish(FileStatus{FileTale::at(0), &status});
-                       }},
-        PlantedInFiles{"OutsideOfAnEpoch", "S5",
-                       [](FileTale& h) {
-                           const std::uint64_t ticket = h.ask(0);
-                           for (std::uint32_t node = 0; node < 3; ++node) {
-                               h.apply(node, ticket);
-                               h.store(node);
-                           }
-                           h.publish(FileAnswered{FileTale::at(0), ticket, {}, {}, 0});
-                       }},
-        PlantedInFiles{
-            "AcknowledgedByAFullDisk", "S17",
-            [](FileTale& h) {
-                h.publish(FileStoreFailed{FileTale::at(0), cfs::StoreErrorKind::kNoSpace});
-                const std::uint64_t ticket = h.ask(0);
-                h.apply(0, ticket);
-                for (std::uint32_t node = 1; node < 3; ++node) {
-                    h.apply(node, ticket);
-                    h.store(node);
-                }
-                h.answer(0, ticket);
-            }},
-        PlantedInFiles{
-            "StoresOnAFailedDisk", "S17",
-            [](FileTale& h) {
-                h.publish(FileStoreFailed{FileTale::at(0), cfs::StoreErrorKind::kFailed});
-                h.store(0);
-            }},
-        PlantedInFiles{
-            "GoesOnWithAFailedDisk", "S17",
-            [](FileTale& h) {
-                h.publish(FileStoreFailed{FileTale::at(0), cfs::StoreErrorKind::kFailed});
-                h.apply(0, h.ask(0));
-            }}),
+    ::testing::Values(PlantedInFiles{"OneDiskOnly", "S18", [](FileTale& h) { h.write(0, 0b001); }},
+                      PlantedInFiles{
+                          "OldEpochBesideTheNew", "Q4",
+                          [](FileTale& h) {
+                              const std::uint64_t ticket = h.ask(2);
+                              h.apply(2, ticket);
+                              h.open(2, 0b011);
+                              static_cast<void>(h.write(0, 0b011));
+                              h.publish(FileAnswered{FileTale::at(2), ticket, {}, {}, 1});
+                          }}),
     [](const auto& bug) { return bug.param.name; });
-
-TEST(FileCheckers, AllowTwoHistoriesUnderAnOverride) {
-    FileTale h;
-    h.form_files();
-    h.publish(FileVotes{FileTale::at(2), 1, 3});
-    h.open(2, 0b100);
-    static_cast<void>(h.write(2, 0b100));
-    h.open(2, 0b011);
-    h.apply(0, h.ask(0));
-    EXPECT_EQ(h.property(), "");
-}
 
 // With the only disks that knew of it gone, nobody can keep what was acknowledged.
 TEST(FileCheckers, ForgiveWhatLostDisksTookAlong) {
@@ -323,7 +182,7 @@ TEST(FileCheckers, ForgiveWhatLostDisksTookAlong) {
     h.publish(FilesFailed{FileTale::at(0), DiskFate::kLost, {}, 0});
     h.publish(FilesFailed{FileTale::at(1), DiskFate::kLost, {}, 0});
     h.open(2, 0b111);
-    h.apply(2, h.ask(2));
+    h.settle(0b100);
     EXPECT_EQ(h.property(), "");
 }
 
@@ -341,7 +200,7 @@ TEST(FileCheckers, KnowAnotherClustersDiskAfterARestart) {
         h.publish(FilesStarted{FileTale::at(1), foreign, 1});
         h.publish(FileSideChosen{FileTale::at(0), kept});
         h.adopt(2, foreign);
-        EXPECT_EQ(h.property(), kept == 1 ? "" : "S7");
+        EXPECT_EQ(h.property(), kept == 1 ? "" : "S3");
     }
 }
 

@@ -100,7 +100,6 @@ class WorkingReplica : public FileTale {
         last.position = earlier.position;
         last.state = earlier.digest;
         batch.aside.emplace().entries = std::move(saved);
-        publish(FileNotice{at(1), cfs::Notice::Kind::kMemberSilent, id_of(0)});
         publish(FileAdopted{at(0), place(0), earlier, 0b111, 1, &batch});
     }
 

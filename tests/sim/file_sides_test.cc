@@ -12,7 +12,7 @@ namespace {
 
 class PartedCluster : public FileTale {
   public:
-    explicit PartedCluster(const Options& options = {}) : FileTale(options) { form_files(); }
+    PartedCluster() { form_files(); }
 
     // The node opens an epoch under an override, which ends after `act`.
     template <typename Act>
@@ -51,24 +51,6 @@ class PartedCluster : public FileTale {
     }
 };
 
-TEST(FileSides, AMajorityThatWroteWins) {
-    PartedCluster h;
-    h.write_alone(2, 5);
-    h.open(2, 0b011);
-    h.write(0, 0b011);
-    h.adopt(2, h.place(0));
-    EXPECT_EQ(h.property(), "");
-}
-
-TEST(FileSides, AnOverrideDoesNotBeatAMajorityThatWrote) {
-    PartedCluster h;
-    h.write_alone(2, 5);
-    h.open(2, 0b011);
-    h.write(0, 0b011);
-    h.adopt(0, h.place(2));
-    EXPECT_EQ(h.property(), "S7");
-}
-
 // Nodes 0 and 1 write twice. Node 2 then writes alone, and meets node 0.
 void meet_survivor(PartedCluster& h, int writes, bool restarted) {
     h.report(0, cfs::Obstacle::kNone, {id_of(0), id_of(1), id_of(2)});
@@ -95,6 +77,7 @@ TEST(FileSides, AMajorityYieldsOnlyAfterARestartAndToAHigherVersion) {
     for (const int bits : {0, 1, 2, 3}) {
         PartedCluster h;
         meet_survivor(h, bits % 2 == 0 ? 1 : 3, bits >= 2);
+        h.report(0, cfs::Obstacle::kBehind, {id_of(0), id_of(2)});
         h.adopt(0, h.place(2), 0b101);
         EXPECT_EQ(h.property().empty(), bits == 3) << bits;
     }
@@ -105,20 +88,7 @@ TEST(FileSides, TheHighestVersionDoesNotYieldToNodesThatHaveJustStarted) {
         PartedCluster h;
         meet_survivor(h, bits % 2 == 0 ? 1 : 3, bits >= 2);
         h.adopt(2, h.place(0), 0b101);
-        EXPECT_EQ(h.property(), bits == 3 ? "S22" : "") << bits;
-    }
-}
-
-TEST(PmxcfsModel, ARestartedMajorityDoesNotBeatAHigherVersion) {
-    for (const int writes : {1, 3}) {
-        Options options;
-        options.files.follows_quorum = true;
-        PartedCluster h(options);
-        meet_survivor(h, writes, true);
-        h.crash(2);
-        h.start(2);
-        h.adopt(2, h.place(0), 0b111);
-        EXPECT_EQ(h.property(), writes == 3 ? "S27" : "");
+        EXPECT_EQ(h.property(), bits == 3 ? "S27" : "") << bits;
     }
 }
 
@@ -141,6 +111,20 @@ TEST(PmxcfsModel, AQuorateNodeIsReadOnlyForAtMost15Seconds) {
         EXPECT_EQ(findings.first() ? findings.first()->property : "",
                   std::string(quorate ? "L20" : ""));
     }
+}
+
+TEST(FileOracle, SavingAWriteExcusesOnlyALossThatTheRulesAllow) {
+    const auto verdict = [](bool saved, const oracle::Meeting& meeting) -> std::string {
+        return oracle::judge({.name = "a", .saved = saved}, meeting)
+            .value_or(oracle::Breach{})
+            .property;
+    };
+    EXPECT_EQ(verdict(true, {}), "S3");
+    EXPECT_EQ(verdict(true, {.overridden = true}), "S22");
+    EXPECT_EQ(verdict(true, {.overridden = true, .kept = {true, 5}, .lost = {true, 6}}), "S27");
+    EXPECT_EQ(verdict(true, {.overridden = true, .kept = {true, 6}, .lost = {true, 6}}), "");
+    EXPECT_EQ(verdict(false, {.chosen = true}), "S21");
+    EXPECT_EQ(verdict(false, {.forgotten = true}), "S21");
 }
 
 TEST(FileSides, TheOnlySideThatWroteWinsOverLocks) {
@@ -176,7 +160,7 @@ TEST(FileSides, TwoOverridesThatWroteNeedAChoice) {
         ASSERT_EQ(h.property(), "");
         h.publish(FileSideChosen{FileTale::at(0), chosen ? 0U : 2U});
         h.adopt(2, h.place(0));
-        EXPECT_EQ(h.property(), chosen ? "" : "S22");
+        EXPECT_EQ(h.property(), chosen ? "" : "S27");
     }
 }
 
@@ -205,7 +189,7 @@ TEST(FileSides, WithTwoNodeOnlyTheLowerVersionLoses) {
         h.report(1, cfs::Obstacle::kExchange, {id_of(0), id_of(1)});
         ASSERT_EQ(h.property(), "");
         h.adopt(1, h.place(0), 0b011);
-        EXPECT_EQ(h.property(), newer == 0 ? "" : "S22");
+        EXPECT_EQ(h.property(), newer == 0 ? "" : "S27");
     }
 }
 
@@ -241,7 +225,7 @@ TEST(FileSides, WithADeviceARolledBackHalfHidesAnAcknowledgement) {
         h.crash(1, DiskFate::kRestored);
         h.start(1);
         h.report(1, cfs::Obstacle::kExchange, {id_of(1)});
-        h.write_alone(1, 2);
+        h.alone(1, 2, [&] { h.lock(1, 0b010); });
         ASSERT_EQ(h.property(), "");
         h.adopt(0, h.place(1), 0b011);
         EXPECT_EQ(h.property(), device ? "" : "S22");
@@ -262,7 +246,7 @@ TEST(FileSides, AnEmptiedDiskExcusesNothingWhileAnotherHasTheWrite) {
     h.write(0, 0b011);
     h.publish(FilesFailed{FileTale::at(1), DiskFate::kLost, {}, 0});
     h.open(2, 0b110);
-    h.apply(2, h.ask(2));
+    h.settle(0b100);
     EXPECT_EQ(h.property(), "S3");
 }
 

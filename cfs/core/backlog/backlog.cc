@@ -119,6 +119,8 @@ std::optional<Backlog::Action> Backlog::next(Instant now) {
     std::optional<Action> action = decide(now);
     if (action) {
         check(*action);
+    } else {
+        invariants_.rest(open_.has_value(), !reported_.empty(), now < paced_until_);
     }
     return action;
 }

@@ -92,6 +92,13 @@ void BacklogInvariants::report(const Batch& batch, bool stored) {
     }));
 }
 
+void BacklogInvariants::rest(bool open, bool behind, bool paced) {
+    note(first_broken({
+        {committing_ || (!open && (!behind || paced)), "the disk is idle, and lacks a batch"},
+        {behind || !has_file_, "the backlog's file stays, although the disk has caught up"},
+    }));
+}
+
 void BacklogInvariants::check(const StoreFingerprint* oldest, const StoreFingerprint& end) {
     note(first_broken({
         {oldest != nullptr || disk_.equals(reported_),

@@ -27,6 +27,9 @@ class BacklogInvariants {
     void file_written(bool done);
     void remove_file();
     void report(const Batch& batch, bool stored);
+    // There is no action for now. `open`: the replica waits for a batch. `behind`: the disk lacks a
+    // reported one. `paced`: a commit has just ended.
+    void rest(bool open, bool behind, bool paced);
 
     // After each action. `oldest`: what the oldest reported batch that the disk lacks follows;
     // null if there is none. `end`: what the next batch will follow.

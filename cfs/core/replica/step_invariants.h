@@ -82,6 +82,8 @@ class StepInvariants {
             }
         }
         note(parts_.callers->broken_invariant());
+        note(first_broken({{storing || status.obstacle != Obstacle::kNone,
+                            "it is writable without a working store"}}));
         if (storing) {
             const StateMarks now = state_marks();
             note(parts_.storage->broken_invariant());

@@ -55,7 +55,7 @@ TEST_P(Stories, BreakNoProperty) {
     }
     std::cout << "; verdicts " << std::hex << result.verdicts << std::dec << '\n';
     for (const auto& [property, story] : result.stories) {
-        ADD_FAILURE() << "Broken property: " << text(property) << ".\n" << story;
+        ADD_FAILURE() << "Broken property: " << property << ".\n" << story;
     }
 }
 
@@ -84,6 +84,18 @@ INSTANTIATE_TEST_SUITE_P(Longer, Stories,
                                                 "cuts and power losses",
                                                 {Kind::kWrite, Kind::kConnect, Kind::kPowerLoss,
                                                  Kind::kBacklogLoss, Kind::kLongRun}}),
+                         name_of);
+
+Case with_abandoned_writes(Quorum quorum) {
+    return {{.nodes = 2, .quorum = quorum, .files_follow_quorum = true, .abandoned_writes = true},
+            5,
+            "cuts and abandoned writes",
+            {Kind::kWrite, Kind::kConnect, Kind::kAbandonedWrites}};
+}
+
+INSTANTIATE_TEST_SUITE_P(Abandoned, Stories,
+                         ::testing::Values(with_abandoned_writes(Quorum::kDevice),
+                                           with_abandoned_writes(Quorum::kTwoNode)),
                          name_of);
 
 // Nodes 2 and 3 have different states in epoch 2. Node 1 is past that epoch and sees no conflict,

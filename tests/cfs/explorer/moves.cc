@@ -82,6 +82,12 @@ std::string text(const Move& move, const Configuration& configuration) {
         case Move::Kind::kInterruptedWrite:
             return "A client creates a file on " + nodes +
                    ". The power fails on its whole ring before another node has stored the file.";
+        case Move::Kind::kAbandonedWrites:
+            return "Clients create three files on " + nodes +
+                   ", and are killed. It is cut off before any reply arrives" +
+                   (configuration.quorum == Configuration::Quorum::kDevice
+                        ? ", reboots, and gets the device's vote."
+                        : ".");
         case Move::Kind::kRollback:
             return "With " + nodes + " off, its disk is rolled back to the snapshot.";
         case Move::Kind::kEmpty:

@@ -30,6 +30,7 @@ struct Configuration {
     Quorum quorum = Quorum::kMajority;
     bool files_follow_quorum = false;
     bool long_absences = false;  // allows Move::Kind::kLongRun, which takes as long as 200 others
+    bool abandoned_writes = false;  // allows Move::Kind::kAbandonedWrites; needs 2 nodes
 
     [[nodiscard]] NodeSet all() const { return static_cast<NodeSet>((1U << nodes) - 1); }
 };
@@ -43,6 +44,7 @@ struct Move {
         kPowerLoss,         // of a node or a whole ring; the nodes stay off until kConnect
         kBacklogLoss,       // the same, and each disk is as before its files last changed
         kInterruptedWrite,  // the ring loses power when only this node has stored its write
+        kAbandonedWrites,   // this node is cut off when only the others have applied its writes
         kRollback,          // the node is off, and its disk is as before the story
         kEmpty,             // the node is off, and has no database
         kImport,            // the node is off, and has only its files, as from a config.db

@@ -83,6 +83,21 @@ void Network::interrupt_request(unsigned node, ReplicaInput input) {
     power_off(membership(node).ring);
 }
 
+void Network::cut_off_sender(unsigned node) {
+    const Membership before = membership(node);
+    const auto rest = static_cast<NodeSet>(before.ring & ~only(node));
+    while (deliver(before.ring)) {
+        for_each(rest, [](Machine& machine, Membership&) {
+            static_cast<void>(machine.take_multicasts());
+        });
+    }
+    if (before.has_device) {
+        machine(node).power_off();
+    }
+    form_ring(rest, false);
+    form_ring(only(node), before.has_device);
+}
+
 Hello Network::take_hello(unsigned node) {
     ring_number_ += 4;
     machine(node).step(view_of(node));

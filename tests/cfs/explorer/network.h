@@ -33,6 +33,9 @@ class Network {
     void request(unsigned node, ReplicaInput input);
     // The ring loses power when only `node` has stored what follows from the request.
     void interrupt_request(unsigned node, ReplicaInput input);
+    // The ring receives what `node` has sent, and is cut off from it before any reply arrives. A
+    // device votes for `node`, which then also reboots.
+    void cut_off_sender(unsigned node);
     // Begins a new view for the node, and returns its Hello. Only connect_all() may follow.
     [[nodiscard]] Hello take_hello(unsigned node);
 

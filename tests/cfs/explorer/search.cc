@@ -25,11 +25,8 @@ std::string narrate(const Configuration& configuration, const std::vector<Move>&
         words += " They report a conflict. " + text(*command, configuration);
     }
     words += "\n" + story.nodes_state();
-    if (const auto violation = story.violation(); violation && violation->missing != 0) {
-        words += "  Acknowledged, and missing: " + files_text(violation->missing) + ".\n";
-    }
-    if (!story.broken_invariant().empty()) {
-        words += "  Broken invariant: " + std::string(story.broken_invariant()) + ".\n";
+    if (const auto breach = story.violation()) {
+        words += "  Wrong: " + breach->evidence + ".\n";
     }
     return words;
 }
@@ -153,7 +150,7 @@ class Search {
         const bool conflict = end();
         const std::uint64_t verdict = (prints.ending ^ story_->outcome()) + (conflict ? 1 : 0);
         result_.verdicts += std::exchange(known->second, verdict) != verdict ? verdict : 0;
-        const std::optional<Violation> violation = story_->violation();
+        const sim::oracle::Verdict violation = story_->violation();
         if (violation && !result_.stories.contains(violation->property)) {
             result_.stories[violation->property] = narrate(configuration_, moves());
         }

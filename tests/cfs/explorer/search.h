@@ -22,7 +22,7 @@ struct Result {
     std::vector<std::size_t> states;
     // A hash of how all states end. A change of the replica that keeps every verdict keeps it.
     std::uint64_t verdicts = 0;
-    std::map<Property, std::string> stories;  // the shortest one for each broken property
+    std::map<std::string, std::string> stories;  // the shortest one for each broken property
 };
 
 [[nodiscard]] Result explore(const Configuration& configuration, const Bounds& bounds);

@@ -8,22 +8,6 @@ namespace cfs::explorer {
 
 using Kind = Move::Kind;
 
-const char* text(Property property) {
-    switch (property) {
-        case Property::kSameFiles:
-            return "all nodes end writable, with the same files";
-        case Property::kKeptOrSaved:
-            return "an acknowledged write stays, or is saved and reported";
-        case Property::kKept:
-            return "without an override or a rollback, an acknowledged write stays";
-        case Property::kOnlyWriterKept:
-            return "if only one side has written and no disk has lost anything, its writes stay";
-        case Property::kInvariants:
-            return "the replicas keep their invariants, and come to rest";
-    }
-    return "";
-}
-
 Story::Story(const Configuration& configuration) : network_(configuration) {
     network_.connect_all();
     play({Kind::kWrite, only(1)});
@@ -98,6 +82,9 @@ void Story::add_moves_of_node(const Machine& machine, std::vector<Move>& moves) 
         moves.push_back({Kind::kBacklogLoss, node});
         if (machine.replica().writable() && network_.membership(machine.node()).ring != node) {
             moves.push_back({Kind::kInterruptedWrite, node});
+            if (network_.configuration().abandoned_writes) {
+                moves.push_back({Kind::kAbandonedWrites, node});
+            }
         }
     }
     moves.push_back({Kind::kRollback, node});
@@ -114,6 +101,9 @@ void Story::play(const Move& move) {
         case Kind::kWrite:
         case Kind::kInterruptedWrite:
             write(lowest(move.nodes), move.kind == Kind::kInterruptedWrite);
+            break;
+        case Kind::kAbandonedWrites:
+            abandon_writes(lowest(move.nodes));
             break;
         case Kind::kConnect:
             network_.connect(move.nodes, move.device);
@@ -138,12 +128,18 @@ void Story::play(const Move& move) {
         // The cluster's files replace an import without saving it, since config.db still has it.
         held_.at(machine.node() - 1) |= machine.disk().imported ? 0 : machine.disk().files;
         overridden_ = overridden_ || machine.saw_override();
+        // Abandoned writes count once their only holder has gone on with them under an override.
+        if (machine.is_on() && machine.replica().status().automatic_override) {
+            const FileSet shared =
+                network_.machine(1).disk().files & network_.machine(2).disk().files;
+            forked_ = forked_ || (machine.disk().files & abandoned_ & ~shared) != 0;
+        }
     }
 }
 
 void Story::write(unsigned node, bool interrupted) {
     const FileSet file = FileSet{1} << writes_;
-    forked_ = forked_ || network_.machine(node).disk().files != file - 1;
+    forked_ = forked_ || (network_.machine(node).disk().files | abandoned_) != file - 1;
     const std::string name = file_name(writes_++);
     const Submit submit{file, 1000 + writes_, Create{kRootInode, name, true}};
     if (interrupted) {
@@ -151,6 +147,20 @@ void Story::write(unsigned node, bool interrupted) {
     } else {
         network_.request(node, submit);
     }
+}
+
+// Enough to outweigh the next write.
+void Story::abandon_writes(unsigned node) {
+    for (int count = 0; count < 3; ++count) {
+        const FileSet file = FileSet{1} << writes_;
+        const std::string name = file_name(writes_++);
+        abandoned_ |= file;
+        Machine& machine = network_.machine(node);
+        machine.step(Submit{file, 1000 + writes_, Create{kRootInode, name, true}, true, file});
+        machine.pass(std::chrono::milliseconds{20});  // until it is sent
+        machine.step(CallerGone{file});
+    }
+    network_.cut_off_sender(node);
 }
 
 // The operations fail, so they fill the history and are no writes.
@@ -204,6 +214,7 @@ std::optional<Move> Story::end() {
     if (status.obstacle != Obstacle::kConflict || status.waiting_for.empty()) {
         return std::nullopt;
     }
+    conflict_ = true;
     const NodeId kept = status.waiting_for.front();
     network_.request(1, Keep{0, kept});
     return Move{Kind::kKeep, only(raw(kept))};
@@ -219,22 +230,16 @@ FileSet Story::acknowledged() const {
     return files;
 }
 
-// The acknowledged writes, but for those that faults have taken from every machine that held them.
-FileSet Story::must_survive() const {
-    FileSet lost_everywhere = taken_;
-    for (const Machine& machine : network_.machines()) {
-        lost_everywhere &= ~held_.at(machine.node() - 1);
-    }
-    return acknowledged() & ~lost_everywhere;
-}
+FileSet Story::destroyed() const { return taken_ & ~(held_[0] | held_[1] | held_[2]); }
 
-// With two_node, both nodes may write while they are apart, as under an override.
-bool Story::must_keep_all() const {
+// All meetings of the story as one, so without versions. With two_node, both nodes may write while
+// they are apart. Beside a replaced database, an override need not know of the other side's writes.
+sim::oracle::Meeting Story::meeting() const {
     const bool two_node = network_.configuration().quorum == Configuration::Quorum::kTwoNode;
-    return !overridden_ && !rolled_back_ && !(two_node && forked_);
+    return {.overridden = overridden_ || (two_node && forked_),
+            .forgotten = rolled_back_ || (replaced_ && overridden_),
+            .kept = {.wrote = forked_}};
 }
-
-bool Story::has_only_one_writer() const { return !forked_ && !rolled_back_ && !replaced_; }
 
 std::string_view Story::broken_invariant() const {
     for (const Machine& machine : network_.machines()) {
@@ -245,33 +250,46 @@ std::string_view Story::broken_invariant() const {
     return network_.is_restless() ? "a ring never comes to rest" : "";
 }
 
-std::optional<Violation> Story::violation() const {
-    const Machine& first = network_.machine(1);
+sim::oracle::Verdict Story::violation() const {
+    namespace oracle = sim::oracle;
+    std::vector<oracle::Ending> endings;
     FileSet saved = 0;
     for (const Machine& machine : network_.machines()) {
-        if (!machine.replica().writable() || machine.disk().files != first.disk().files ||
-            machine.replica().state().digest() != first.replica().state().digest()) {
-            return Violation{Property::kSameFiles};
-        }
+        const Replica& replica = machine.replica();
+        endings.push_back(
+            {replica.writable(), replica.state().digest().words[0] ^ machine.disk().files});
         saved |= machine.disk().saved;
     }
-    const FileSet missing = must_survive() & ~first.disk().files;
-    if ((missing & ~saved) != 0) {
-        return Violation{Property::kKeptOrSaved, missing & ~saved};
+    oracle::Verdict breach = oracle::judge_ending(endings);
+    for (unsigned file = 0; !breach && file < writes_; ++file) {
+        const auto is_in = [file](FileSet files) { return (files >> file & 1U) != 0; };
+        const auto reply =
+            is_in(acknowledged()) ? oracle::Reply::kAcknowledged : oracle::Reply::kUncertain;
+        breach = oracle::judge({.name = file_name(file),
+                                .reply = reply,
+                                .effects = is_in(network_.machine(1).disk().files) ? 1U : 0U,
+                                .saved = is_in(saved),
+                                .destroyed = is_in(destroyed())},
+                               meeting());
     }
-    if (missing != 0 && (must_keep_all() || has_only_one_writer())) {
-        return Violation{must_keep_all() ? Property::kKept : Property::kOnlyWriterKept, missing};
+    if (!breach && conflict_) {
+        breach =
+            oracle::judge_conflict({.forgotten = rolled_back_ || replaced_, .both_wrote = forked_});
     }
-    return broken_invariant().empty() ? std::nullopt
-                                      : std::optional(Violation{Property::kInvariants});
+    if (!breach && !broken_invariant().empty()) {
+        return oracle::Breach{"S24", std::string(broken_invariant())};
+    }
+    return breach;
 }
 
 // ---- descriptions -------------------------------------------------------------------------------
 
 Fingerprints Story::take_fingerprints() {
     Fingerprint print(network_.configuration().long_absences);
-    print.add(
-        {must_survive(), must_keep_all(), has_only_one_writer(), !broken_invariant().empty()});
+    // Stories that the oracle judges alike are merged.
+    const bool all_stay = !meeting().overridden && !meeting().forgotten;
+    const bool one_writer = !forked_ && !rolled_back_ && !replaced_;
+    print.add({acknowledged() & ~destroyed(), all_stay, one_writer, !broken_invariant().empty()});
     for (const Machine& machine : network_.machines()) {
         const unsigned node = machine.node();
         print.add({held_.at(node - 1), machine.is_on(), network_.is_override_due(node)});
@@ -281,7 +299,7 @@ Fingerprints Story::take_fingerprints() {
         }
     }
     const std::uint64_t ending = print.value();
-    print.add({writes_, acknowledged()});
+    print.add({writes_, acknowledged(), abandoned_});
     for (const Machine& machine : network_.machines()) {
         const Network::Membership& member = network_.membership(machine.node());
         print.add({member.ring, member.has_device, member.overridden, member.has_seen_all});

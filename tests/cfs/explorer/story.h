@@ -1,4 +1,4 @@
-// Story: a cluster after some moves, with what the properties must know of its past.
+// Story: a cluster after some moves, with what the oracle must know of its past.
 #pragma once
 
 #include <array>
@@ -6,23 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "sim/oracle/files.h"
 #include "tests/cfs/explorer/network.h"
 
 namespace cfs::explorer {
-
-enum class Property : std::uint8_t {
-    kSameFiles,
-    kKeptOrSaved,
-    kKept,
-    kOnlyWriterKept,
-    kInvariants
-};
-[[nodiscard]] const char* text(Property property);
-
-struct Violation {
-    Property property{};
-    FileSet missing = 0;
-};
 
 // Equal values mean that two stories have reached the same state, apart from names.
 struct Fingerprints {
@@ -43,7 +30,7 @@ class Story {
     std::optional<Move> end();
 
     // Needs end().
-    [[nodiscard]] std::optional<Violation> violation() const;
+    [[nodiscard]] sim::oracle::Verdict violation() const;
     // A hash of what each node has and has saved.
     [[nodiscard]] std::uint64_t outcome() const;
     // A line for each node.
@@ -55,13 +42,13 @@ class Story {
     void add_moves_of_ring(NodeSet ring, std::vector<Move>& moves) const;
     void add_moves_of_node(const Machine& machine, std::vector<Move>& moves) const;
     void write(unsigned node, bool interrupted);
+    void abandon_writes(unsigned node);
     void run_for_long(unsigned node);
     void lose_disks(const Move& move);
     [[nodiscard]] Disk disk_after(Move::Kind kind, const Machine& machine) const;
     [[nodiscard]] FileSet acknowledged() const;
-    [[nodiscard]] FileSet must_survive() const;
-    [[nodiscard]] bool must_keep_all() const;
-    [[nodiscard]] bool has_only_one_writer() const;
+    [[nodiscard]] FileSet destroyed() const;
+    [[nodiscard]] sim::oracle::Meeting meeting() const;
 
     Network network_;
     std::vector<Disk> snapshots_;
@@ -74,6 +61,8 @@ class Story {
     bool forked_ = false;       // a node has written while it lacked an earlier write
     bool rolled_back_ = false;  // a disk has lost its backlog, or returned to its snapshot
     bool replaced_ = false;     // a database was emptied or imported
+    bool conflict_ = false;     // at the end
+    FileSet abandoned_ = 0;     // never acknowledged, so they must beat no other write
 };
 
 }  // namespace cfs::explorer

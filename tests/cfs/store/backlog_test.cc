@@ -119,6 +119,7 @@ TEST_F(BacklogTest, ADiskThatIsBehindIsNotWaitedForAndTakesAllInOneCommit) {
         EXPECT_TRUE(reported());
     }
     EXPECT_EQ(backlog->lag().changes, 8U);
+    EXPECT_EQ(backlog->lag().reported_since, now - kDiskWaitDefault);
     sync();
     sync();
     EXPECT_TRUE(disk_has_all());
@@ -147,6 +148,7 @@ TEST_F(BacklogTest, AWaitOfZeroSyncsOnceASecond) {
 TEST_F(BacklogTest, AFullDiskEndsEarlyReportsAndLosesNothing) {
     stall();
     refuse();
+    EXPECT_EQ(backlog->wake_at(), now + milliseconds(1000));
     add({});
     pass(milliseconds(5000));
     EXPECT_FALSE(report);

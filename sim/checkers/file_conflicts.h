@@ -1,0 +1,127 @@
+// S23: tells the oracle what the sides have done, when the replicas ask for a choice.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include "sim/checkers/lost_majority.h"
+#include "sim/oracle/files.h"
+#include "sim/trace/checker.h"
+
+namespace sim {
+
+class FileConflicts : public Checker {
+  public:
+    FileConflicts(Findings& findings, const FileLedger& ledger, std::uint32_t nodes,
+                  bool follows_quorum)
+        : Checker("file-sides", findings),
+          ledger_(&ledger),
+          nodes_(nodes),
+          follows_quorum_(follows_quorum) {}
+
+    using Checker::on;
+    void on(const FileVotes& event) override {
+        overridden_ |=
+            ledger_->replica(event.where.node).quorum.lowered() ? mask_of(event.where.node) : 0;
+    }
+    void on(const FileAdopted& event) override {
+        const auto before = ledger_->find(event.before);
+        if (before && !ledger_->follows(ledger_->replica(event.where.node).applied, *before)) {
+            nodes_[event.where.node].left.emplace_back(*before, event.where.at);
+        }
+    }
+    void on(const FileStatus& event) override {
+        Node& node = nodes_[event.where.node];
+        const cfs::Obstacle before = std::exchange(node.obstacle, event.status->obstacle);
+        node.read_only_since =
+            before == cfs::Obstacle::kNone ? event.where.at : node.read_only_since;
+        if (node.obstacle == cfs::Obstacle::kConflict && before != node.obstacle &&
+            applies("S23", lost_majority(*ledger_))) {
+            check(event, node.read_only_since);
+        }
+    }
+
+  private:
+    using Ref = FileLedger::Ref;
+    using Step = FileLedger::Step;
+    struct Node {
+        std::vector<std::pair<Ref, Instant>> left;  // states that it has given up
+        cfs::Obstacle obstacle = cfs::Obstacle::kStarting;
+        Instant read_only_since{};
+    };
+
+    // A slow node may report a conflict that the others have ended `since`.
+    void check(const FileStatus& event, Instant since) {
+        std::vector<Ref> states;
+        for (const NodeId member : event.status->members) {
+            states.push_back(ledger_->replica(totem::raw(member) - 1).applied);
+            for (const auto& [state, at] : nodes_.at(totem::raw(member) - 1).left) {
+                states.insert(states.end(), at >= since ? 1 : 0, state);
+            }
+        }
+        const bool two_node = ledger_->replica(event.where.node).quorum.two_node;
+        oracle::Verdict breach = oracle::judge_conflict({});
+        for (const Ref a : states) {
+            for (const Ref b : states) {
+                if (breach && !ledger_->related(a, b)) {
+                    breach = oracle::judge_conflict(conflict(a, b, since, two_node));
+                }
+            }
+        }
+        if (breach) {
+            violate(event.where, breach->property, breach->evidence);
+        } else if ((two_node || follows_quorum_) && versions_decide(event.status->sides)) {
+            violate(event.where, "S23", "a conflict, although the versions decide it");
+        }
+    }
+
+    [[nodiscard]] oracle::Conflict conflict(Ref a, Ref b, Instant since, bool two_node) const {
+        const NodeMask forgot = ledger_->former_holders(ledger_->side(a, b).back());
+        const auto helps = [forgot](const Step& step) { return (step.quorum.group & forgot) != 0; };
+        return {
+            .two_clusters = ledger_->fork(a, b) == FileLedger::kRoot,
+            .forgotten = ledger_->side_has(b, a, helps),
+            .both_wrote =
+                ledger_->side_has(a, b, &Step::write) && ledger_->side_has(b, a, &Step::write),
+            .one_is_majority = !two_node && (is_majority(a, b, since) || is_majority(b, a, since))};
+    }
+
+    // New votes after an override prove no majority against a side that forked earlier.
+    [[nodiscard]] bool is_majority(Ref own, Ref other, Instant since) const {
+        const bool overrode = ledger_->side_has(own, other, &Step::overridden);
+        const auto has_new_votes = [&](const Step& step) {
+            Ref before = step.parent;
+            while (!step.overridden && ledger_->step(before).overridden) {
+                before = ledger_->step(before).parent;
+            }
+            return (overrode || (step.quorum.group & overridden_) != 0) &&
+                   (!step.quorum.same_votes(ledger_->step(step.parent).quorum) ||
+                    !step.quorum.same_votes(ledger_->step(before).quorum));
+        };
+        const auto binds = [since](const Step& step) {
+            return step.write && step.committed && *step.committed <= since;
+        };
+        return ledger_->side_has(own, other, binds) &&
+               !ledger_->side_has(own, other, has_new_votes);
+    }
+
+    // They do between two sides of one cluster that are both present.
+    [[nodiscard]] bool versions_decide(std::vector<cfs::Side> sides) const {
+        std::erase_if(sides, [](const cfs::Side& side) { return !side.wrote; });
+        return sides.size() == 2 && std::ranges::all_of(sides, [this](const cfs::Side& side) {
+                   const FileLedger::Replica& holder =
+                       ledger_->replica(totem::raw(side.holder) - 1);
+                   return side.fork.index != 0 && holder.quorum.group != 0 && holder.alive &&
+                          ledger_->step(holder.applied).place.position == side.position;
+               });
+    }
+
+    const FileLedger* ledger_;
+    std::vector<Node> nodes_;
+    bool follows_quorum_;
+    NodeMask overridden_ = 0;  // at any time
+};
+
+}  // namespace sim
