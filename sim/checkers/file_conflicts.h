@@ -65,9 +65,8 @@ class FileConflicts : public Checker {
         oracle::Verdict breach = oracle::judge_conflict({});
         for (const Ref a : states) {
             for (const Ref b : states) {
-                if (breach && !ledger_->related(a, b)) {
-                    breach = oracle::judge_conflict(conflict(a, b, since, two_node));
-                }
+                const bool open = breach && !ledger_->related(a, b);
+                breach = open ? oracle::judge_conflict(conflict(a, b, since, two_node)) : breach;
             }
         }
         if (breach) {

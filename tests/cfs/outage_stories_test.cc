@@ -232,18 +232,22 @@ class OutageStory {
                                        std::ranges::count(sides, &own) != 0 &&
                                        std::ranges::all_of(sides, shares_service)}};
             note(id, sim::oracle::judge_loss("its state", meeting));
-            for (const std::string& name : own.holding.files) {
-                if (!files.contains(name) && !kept->holding.writes.contains(name)) {
-                    note(id, sim::oracle::judge_saving(
-                                 {.name = name,
-                                  .saved = own.holding.imported || site_.has_saved(id, name)}));
-                }
-            }
+            check_saved(id, kept->holding);
         }
         const auto has_lost = [&](const Machine* side) { return side->holding.files != files; };
         const bool as_pmxcfs = kept->holding.version + 1 >= newest->version;
         (as_pmxcfs ? by_version : by_service) += std::ranges::any_of(sides, has_lost) ? 1 : 0;
         return kept->holding;
+    }
+
+    void check_saved(std::uint32_t id, const Holding& kept) {
+        const Holding& own = machines_.at(id).holding;
+        for (const std::string& name : own.files) {
+            if (!kept.files.contains(name) && !kept.writes.contains(name)) {
+                const bool saved = own.imported || site_.has_saved(id, name);
+                note(id, sim::oracle::judge_saving({.name = name, .saved = saved}));
+            }
+        }
     }
 
     void note(std::uint32_t id, const sim::oracle::Verdict& breach) {

@@ -80,11 +80,12 @@ void Story::add_moves_of_node(const Machine& machine, std::vector<Move>& moves) 
     if (machine.is_on()) {
         moves.push_back({Kind::kPowerLoss, node});
         moves.push_back({Kind::kBacklogLoss, node});
-        if (machine.replica().writable() && network_.membership(machine.node()).ring != node) {
-            moves.push_back({Kind::kInterruptedWrite, node});
-            if (network_.configuration().abandoned_writes) {
-                moves.push_back({Kind::kAbandonedWrites, node});
-            }
+    }
+    if (machine.is_on() && machine.replica().writable() &&
+        network_.membership(machine.node()).ring != node) {
+        moves.push_back({Kind::kInterruptedWrite, node});
+        if (network_.configuration().abandoned_writes) {
+            moves.push_back({Kind::kAbandonedWrites, node});
         }
     }
     moves.push_back({Kind::kRollback, node});
