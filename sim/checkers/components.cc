@@ -115,7 +115,7 @@ void Components::on(const QuorumView& event) {
 }
 
 bool Components::too_early(Instant now) const {
-    const bool brief = now - disturbed_at_ < Duration{options_.networks.detection} * 4 / 5;
+    const bool brief = now - stalled_at_ < Duration{options_.networks.detection} * 4 / 5;
     return !changed_at_ && (since_ == Since::kStall || (since_ == Since::kSplit && brief));
 }
 
@@ -152,6 +152,10 @@ void Components::follow_change(Instant at) {
                       components_of(lasting, alive_ & ~paused_) == components_;
     if (since_ == Since::kNothing && split && fast) {
         since_ = Since::kSplit;
+        // A link that was cut just before has been silent since then, as no relay had taken over.
+        stalled_at_ = std::ranges::find_if(recent_, [&](const auto& old) {
+                          return at - old.first <= timeout / 2;
+                      })->first;
     } else {
         const bool stall = since_ == Since::kSplit && as_settled && too_early(at);
         since_ = stall ? Since::kStall : Since::kAnything;

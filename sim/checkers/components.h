@@ -67,7 +67,8 @@ class Components : public Checker {
     Duration formation_bound_;       // for `graph_`
     Since since_ = Since::kAnything;
     Instant disturbed_at_{};
-    bool deaf_ = false;  // a node has failed to receive since then
+    bool deaf_ = false;     // a node has failed to receive since then
+    Instant stalled_at_{};  // when the last split began, or a cut just before it
 };
 
 }  // namespace sim

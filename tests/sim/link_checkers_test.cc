@@ -113,8 +113,8 @@ TEST(Components, AReversedLinkLooksWholeOnlyUntilItsHeartbeatsHaveTimedOut) {
 }
 
 // Node 3 is cut off at 20 s, and node 1 fails to receive. The others install their ring `after`
-// that.
-std::string excluded(Duration after, bool loser_knows) {
+// that. Its link to node 1 has been down for `lead` by then.
+std::string excluded(Duration after, bool loser_knows, Duration lead = {}) {
     Options options;
     options.nodes = 3;
     options.heal_at = 60s;
@@ -131,6 +131,7 @@ std::string excluded(Duration after, bool loser_knows) {
         checker.on(QuorumView{at(0s, node), true, false, {}, {}});
     }
     checker.on(Woke{at(19s, 0)});
+    checker.on(ReachChanged{at(20s - lead, 0), graph_with(3, {{0b100, 0b001}})});
     checker.on(ReachChanged{at(20s, 0), graph_with(3, {{0b100, 0b011}})});
     checker.on(StateChanged{.where = at(20750ms, 0),
                             .to = totem::State::kGather,
@@ -146,6 +147,12 @@ TEST(Components, FailingToReceiveLiftsOnlyTheDeadline) {
     EXPECT_EQ(excluded(1500ms, true), "");
     EXPECT_EQ(excluded(760ms, false), "L11");
     EXPECT_EQ(excluded(900ms, false), "") << "the lease delays the synchronisation instead";
+}
+
+TEST(Components, AStallCountsFromACutThatNoRelayHadBridged) {
+    EXPECT_EQ(excluded(760ms, true, 100ms), "");
+    EXPECT_EQ(excluded(760ms, true, 20ms), "L11");
+    EXPECT_EQ(excluded(760ms, true, 600ms), "L11");
 }
 
 // Node 1 makes two messages, and sends only the token, with `riders` of them.
