@@ -96,15 +96,18 @@ void VouchedClients::on_frame_dropped(NodeId sender, const group::CpgTable& grou
 std::optional<Instant> VouchedClients::await_answers(const group::TokenVisit& visit, Outbox& out) {
     std::optional<Instant> last;
     for (auto& [connection, client] : clients_) {
-        const Instant until = client.delivered_at + visit.per_delivery;
         if (!visit.on_slow_ring()) {
             last = std::max(last, await_announced(client, visit.arrived, out.now()));
-        } else if (client.answered != client.delivered && until > out.now()) {
-            if (std::exchange(client.asked, client.delivered) != client.delivered) {
-                send(connection, News::kTokenWaits, out);
-            }
-            last = std::max(last, std::optional(until));
+            continue;
         }
+        const Instant until = client.delivered_at + visit.per_delivery;
+        if (client.answered == client.delivered || until <= out.now()) {
+            continue;
+        }
+        if (std::exchange(client.asked, client.delivered) != client.delivered) {
+            send(connection, News::kTokenWaits, out);
+        }
+        last = std::max(last, std::optional(until));
     }
     return last > out.now() ? last : std::nullopt;
 }
