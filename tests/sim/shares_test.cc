@@ -31,17 +31,21 @@ TEST(Shares, LateWritesUnderLossAreJudgedOverTheCampaign) {
     EXPECT_FALSE(fails(100, 2));
 }
 
+Tally tally_with_misses(int misses) {
+    Findings run;
+    run.applies("N4");
+    for (int i = 0; i < misses; ++i) {
+        run.miss("path-health", {}, "N4", "late");
+    }
+    EXPECT_FALSE(run.first());
+    return run.tally();
+}
+
 TEST(Shares, APredictionMayBeMissedByOneSeedAndOneInAHundred) {
     const auto fails = [](int seeds, int missed) {
         Tally sum;
         for (int seed = 0; seed < seeds; ++seed) {
-            Findings run;
-            run.applies("N4");
-            for (int times = 0; times < 3 && seed < missed; ++times) {
-                run.miss("path-health", {}, "N4", "late");
-            }
-            EXPECT_FALSE(run.first());
-            add_tally(sum, run.tally());
+            add_tally(sum, tally_with_misses(seed < missed ? 3 : 0));
         }
         return !shortfalls(sum, {}).empty();
     };
