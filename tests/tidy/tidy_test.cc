@@ -298,12 +298,12 @@ TEST(Tidy, ArrowsGoWhereTheyMay) {
     }
 }
 
-// The order of sim/README.md, which leaves no room for a cycle.
+// The order of sim/README.md, which leaves no room for a cycle. The oracle includes no other.
 TEST(Tidy, SimulatorFoldersIncludeOnlyEarlierOnes) {
     static const std::regex kFolder(R"(^(#include \")?sim/(\w+)/)");
-    const std::vector<std::string> order{"model",      "trace",  "network",  "workload", "node",
-                                         "cluster",    "oracle", "checkers", "world",    "scenario",
-                                         "experiment", "report", "ask"};
+    const std::vector<std::string> order{"oracle",     "model",   "trace",    "network", "workload",
+                                         "node",       "cluster", "checkers", "world",   "scenario",
+                                         "experiment", "report",  "ask"};
     const auto place = [&order](const std::string& folder) {
         const auto found = std::ranges::find(order, folder);
         EXPECT_NE(found, order.end()) << "sim/" << folder << " belongs to no layer";
