@@ -251,7 +251,8 @@ void FileLedger::on(const FileStored& event) {
     Replica& replica = replicas_.at(event.where.node);
     replica.durable = known(event.durable);
     replica.strange = replica.strange && strange(event.durable);
-    replica.commits += replica.writable ? 1 : 0;
+    const bool stays_newcomer = replica.durable == kRoot && replica.promised_by.lowered();
+    replica.commits += replica.writable && !stays_newcomer ? 1 : 0;
     backlogs_.on(*this, event);
     if (replica.promise != event.promise) {
         trusted_ = trusted_ && !decides_by_old_image(event.where.node);

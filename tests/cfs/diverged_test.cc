@@ -303,6 +303,38 @@ TEST(EmptyReplica, WaitsForANodeWithoutAVoteThatMayHaveItsWrites) {
     EXPECT_TRUE(cluster.all_writable() && cluster.has(1, "a"));
 }
 
+TEST(EmptyReplica, CountsForNoMajorityAfterAnOverrideAlone) {
+    for (const bool writes : {false, true}) {
+        SCOPED_TRACE(writes);
+        Site site;
+        site.cut({{1, 2}, {3}});
+        ASSERT_TRUE(site.writes(1, "a"));
+        site.cut({{1}, {2}, {3}});
+        site.restart(2, true);
+        site.override_on(2);
+        ASSERT_TRUE(writes ? site.writes(2, "b") : site.replica(2).writable());
+        site.meet({2, 3});
+        EXPECT_EQ(site.status(3).obstacle, writes ? Obstacle::kConflict : Obstacle::kEmptyReplica);
+        site.meet();
+        EXPECT_TRUE(site.all_have("a"));
+    }
+}
+
+TEST(EmptyReplica, FoundersUnderAnOverrideCountOnceTheyHaveWritten) {
+    Site site;
+    site.cut({{1}, {2}, {3}});
+    site.restart(1, true);
+    site.restart(2, true);
+    site.meet({1, 2});
+    site.override_on(1);
+    site.override_on(2);
+    ASSERT_TRUE(site.writes(1, "a"));
+    site.restart(1);
+    site.restart(2);
+    site.meet({1, 2});
+    EXPECT_TRUE(site.writes(2, "b"));
+}
+
 TEST(EmptyReplica, ANodeBeingAddedCountsWhileAnOldOneIsDown) {
     cfs::testing::Cluster cluster(
         {.nodes = {1, 2, 3, 4}, .voting = cfs::testing::equal_votes({1, 2, 3})});
