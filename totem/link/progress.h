@@ -18,13 +18,14 @@ class Progress {
         Seq aru;
     };
 
-    // True: with this visit, the ring has served.
-    [[nodiscard]] bool on_visit(const Visit& visit);
+    // True: with this visit, the ring has served. `waited`: the time since any ring last did.
+    [[nodiscard]] bool on_visit(const Visit& visit, Duration waited);
 
   private:
     int rotations_ = 0;     // since the ring has synchronised or served
     int idle_ = 0;          // the last rotations in a row without a new message
     bool new_ring_ = true;  // it has not served yet
+    bool starting_ = true;  // no ring has, so HA does not run yet
     Seq seq_;               // at the end of the last rotation that counted
 };
 

@@ -76,11 +76,12 @@ class QuarantineTest : public ::testing::Test {
 };
 
 // The visits until the ring serves, of at most 100. Each brings `step` new messages to all members.
-int visits_to_serve(totem::link::Progress& progress, totem::Seq& seq, std::uint32_t step) {
+int visits_to_serve(totem::link::Progress& progress, totem::Seq& seq, std::uint32_t step,
+                    Duration waited = {}) {
     int visits = 0;
     do {
         seq = seq + step;
-    } while (++visits < 100 && !progress.on_visit({true, seq, seq - step}));
+    } while (++visits < 100 && !progress.on_visit({true, seq, seq - step}, waited));
     return visits;
 }
 
@@ -88,7 +89,7 @@ TEST(Progress, ANewRingNeedsMoreRotationsThanAnOldOrAnIdleOne) {
     totem::link::Progress progress;
     totem::Seq seq{0xFFFFFFF0};
     for (int rings = 0; rings < 2; ++rings) {
-        EXPECT_FALSE(progress.on_visit({false, seq, seq}));
+        EXPECT_FALSE(progress.on_visit({false, seq, seq}, {}));
         EXPECT_EQ(visits_to_serve(progress, seq, 2), 12);
         EXPECT_EQ(visits_to_serve(progress, seq, 2), 4);
         EXPECT_EQ(visits_to_serve(progress, seq, 0), 3);
@@ -96,10 +97,21 @@ TEST(Progress, ANewRingNeedsMoreRotationsThanAnOldOrAnIdleOne) {
     }
 }
 
+TEST(Progress, AfterALongWaitANewRingNeedsStillMoreRotations) {
+    totem::link::Progress progress;
+    totem::Seq seq{};
+    EXPECT_EQ(visits_to_serve(progress, seq, 2, 30s), 12) << "the first ring";
+    EXPECT_FALSE(progress.on_visit({false, seq, seq}, {}));
+    EXPECT_EQ(visits_to_serve(progress, seq, 2, 30s), 16);
+    EXPECT_EQ(visits_to_serve(progress, seq, 2, 30s), 4);
+    EXPECT_FALSE(progress.on_visit({false, seq, seq}, 30s));
+    EXPECT_EQ(visits_to_serve(progress, seq, 0, 30s), 3);
+}
+
 TEST(Progress, ATokenWhoseMessagesDoNotArriveDoesNotServe) {
     totem::link::Progress progress;
     for (int visits = 0; visits < 100; ++visits) {
-        EXPECT_FALSE(progress.on_visit({true, {5}, {4}}));
+        EXPECT_FALSE(progress.on_visit({true, {5}, {4}}, {}));
     }
 }
 
