@@ -57,6 +57,8 @@ fault = [{ kind = "degrade", at = "2s", between = [[1], %s], rtt = "%dms" },
 # Nodes, round trip, kind, time up, time down. Shorter outages end no ring, and cause no hold.
 NEAR_RHYTHMS = list(itertools.product((3, 5), (80, 200, 420), ("freeze", "interface-down"), (1200, 2500, 4100),
                                       (4500, 6500, 9600)))
+# Nodes, round trip, time up, time down. The unit restarts cfsd after 250 ms.
+RESTARTS = list(itertools.product((3, 5), (160, 300, 600), (800, 1500, 3000), (250, 1000)))
 # Node 3 is the distant one. Time up, fast exclusion, the node that crashes, when and for how long.
 CRASHES = list(itertools.product((1200, 2000), ("true", "false"), (1, 2), (12500, 32300, 35000), (1000, 20000)))
 CRASH = '}, { kind = "kill", nodes = [%d], at = "%dms", for = "%dms" }]\nexpect'
@@ -109,6 +111,13 @@ class FlappingLine(SimulatorTest):
             with self.subTest(nodes=nodes, trip=trip, kind=kind, up=up, down=down):
                 self.write("story.toml", BESIDE % (nodes, list(range(2, nodes + 1)), trip, kind, down, up + down))
                 self.assertLess(self.longest_gap([1, *range(3, nodes + 1)]), 60)
+
+    def test_a_cfsd_keeps_crashing_beside_a_distant_node(self):
+        for _, (nodes, trip, up, down) in sample(RESTARTS, 7):
+            with self.subTest(nodes=nodes, trip=trip, up=up, down=down):
+                story = BESIDE % (nodes, list(range(2, nodes + 1)), trip, "kill-cfsd", down, up + down)
+                self.write("story.toml", story)
+                self.assertLess(self.longest_gap([1, *range(3, nodes + 1)]), 45)
 
     def test_short_freezes_of_a_near_node_cost_no_node(self):
         for trip, up, down in (80, 300, 1200), (80, 1500, 2800), (40, 700, 2800):

@@ -105,6 +105,7 @@ void CpgDoor::on_close(ConnectionId connection, Outbox& out) {
     // as dlm_controld does with locks.
     if (client.may_send()) {
         service_.leave(client.group, client.pid, CpgReason::kProcDown, out);
+        rejoin_.on_leave(client.group, out.now());
     }
 }
 
@@ -193,9 +194,11 @@ CsError CpgDoor::try_join(Client& client, const StructReader& request, Outbox& o
     if (service_.table().members(*group).size() >= group::kCpgMembersMax) {
         return CsError::kNoResources;
     }
-    if (service_.join(*group, pid, out) != CpgService::Join::kSent) {
+    if (rejoin_.delays_join(*group, out.now()) ||
+        service_.join(*group, pid, out) != CpgService::Join::kSent) {
         return CsError::kTryAgain;
     }
+    rejoin_.on_join(*group, out.now());
     client.state = State::kJoinStarted;
     client.group = *group;
     client.pid = pid;
@@ -215,6 +218,7 @@ void CpgDoor::leave(Client& client, const StructReader& request, Outbox& out) {
         error = CsError::kOk;
         client.state = State::kLeaveStarted;
         service_.leave(client.group, client.pid, CpgReason::kLeave, out);
+        rejoin_.on_leave(client.group, out.now());
     }
     out.send(bare_reply(client.connection, kLeaveReply, error));
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "totem/api/layout.h"
+#include "totem/api/rejoin_pause.h"
 #include "totem/api/vouched_clients.h"
 #include "totem/api/withheld_events.h"
 #include "totem/group/cpg_service.h"
@@ -34,6 +35,7 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
     }
     [[nodiscard]] std::optional<Instant> await_answers(const group::TokenVisit& visit,
                                                        Outbox& out) override {
+        rejoin_.on_rotation(visit.rotation);
         return vouched_.await_answers(visit, out);
     }
 
@@ -105,6 +107,7 @@ class CpgDoor final : public group::Door, private group::CpgObserver {
     std::map<group::GroupName, std::vector<ConnectionId>> listeners_;
     WithheldEvents withheld_;
     VouchedClients vouched_{withheld_};
+    RejoinPause rejoin_;
 };
 
 }  // namespace totem::ipc

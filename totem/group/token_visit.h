@@ -15,6 +15,7 @@ struct TokenVisit {
     // On a slow ring, any delivery is worth so long a wait. Zero on a fast one, where asking each
     // client would take longer than a rotation: it waits only for what a client has announced.
     Duration per_delivery{};
+    Duration rotation{};  // of a slow ring, or else zero
 
     [[nodiscard]] bool on_slow_ring() const noexcept { return per_delivery != Duration::zero(); }
 };

@@ -39,7 +39,7 @@ std::optional<TokenWait::Token> TokenWait::receive(Instant now, Token token, Dur
         return token;
     }
     waiting_ = std::move(token);
-    visit_ = {now, slow ? share : Duration::zero()};
+    visit_ = slow ? TokenVisit{now, share, rotation} : TokenVisit{now};
     deadline_ = now + (slow ? share : std::min<Duration>(limit, kAnnouncedWaitMax));
     return std::nullopt;
 }

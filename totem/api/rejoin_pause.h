@@ -1,0 +1,48 @@
+// RejoinPause: lets the other replicas write between the restarts of this node's cfsd.
+//
+// Each join and each leave ends their epoch, and the first write of the next one takes up to ten
+// rotations. On a slow ring, a cfsd that keeps crashing would leave them no time for it.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+
+#include "totem/core/pmxcfs_groups.h"
+#include "totem/core/types.h"
+#include "totem/group/cpg_types.h"
+
+namespace totem::ipc {
+
+class RejoinPause {
+  public:
+    void on_rotation(Duration rotation) { rotation_ = std::min(rotation, kRotationMax); }
+    void on_join(const group::GroupName& group, Instant now) {
+        if (has_replicas(group)) {
+            joined_at_ = now;
+        }
+    }
+    // In a longer stay the others have written, so a single restart does not wait.
+    void on_leave(const group::GroupName& group, Instant now) {
+        if (has_replicas(group) && now - joined_at_ < kRotations * rotation_) {
+            left_at_ = now;
+        }
+    }
+    [[nodiscard]] bool delays_join(const group::GroupName& group, Instant now) const {
+        return has_replicas(group) && left_at_ && now - *left_at_ < kRotations * rotation_;
+    }
+
+  private:
+    static constexpr int kRotations = 12;
+    static constexpr Duration kRotationMax = std::chrono::seconds{1};
+
+    static bool has_replicas(const group::GroupName& group) {
+        return group == group::GroupName(kReplicaGroup);
+    }
+
+    Duration rotation_{};
+    Instant joined_at_{};
+    std::optional<Instant> left_at_;  // the end of the last short stay
+};
+
+}  // namespace totem::ipc
