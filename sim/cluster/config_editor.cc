@@ -186,8 +186,11 @@ void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config
     // sleeper does not wake.
     const bool beside_device =
         (both_sides || !draws_sleep(world_.options)) && shared.device_votes != 0;
-    // The writer may not have noticed a cut yet, and then makes the edit after it.
-    const NodeMask reached = components_of(world_.wire.network().graph(), shared.listed)[index];
+    // The writer may not have noticed a cut or a crash yet, and then makes the edit after it.
+    NodeMask reached = components_of(world_.wire.network().graph(), shared.listed)[index];
+    for (std::uint32_t other = 0; other < nodes_->size(); ++other) {
+        reached &= node(other).alive() ? reached : ~mask_of(other);
+    }
     const bool by_half =
         (beside_device || either_of_two(world_.options, shared)) && writer.configuration() &&
         2 * shared.votes.of_all(writer.configuration()->members & reached & shared.listed) ==
