@@ -119,6 +119,12 @@ class FlappingLine(SimulatorTest):
                 self.write("story.toml", story)
                 self.assertLess(self.longest_gap([1, *range(3, nodes + 1)]), 45)
 
+    def test_two_cfsd_keep_crashing_in_turn(self):
+        story = BESIDE % (5, [2, 3, 4, 5], 300, "kill-cfsd", 250, 1050)
+        second = '}, { kind = "kill-cfsd", nodes = [3], at = "12100ms", for = "250ms", every = "1050ms" }]'
+        self.write("story.toml", story.replace("}]", second))
+        self.assertLess(self.longest_gap([1, 4, 5]), 45)
+
     def test_short_freezes_of_a_near_node_cost_no_node(self):
         for trip, up, down in (80, 300, 1200), (80, 1500, 2800), (40, 700, 2800):
             with self.subTest(trip=trip, up=up, down=down):

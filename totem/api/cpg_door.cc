@@ -341,6 +341,7 @@ void CpgDoor::on_group_message(const CpgMessage& message, Outbox& out) {
 // ----------------------------------------------------------------------------------------
 
 void CpgDoor::on_group_change(const CpgChange& change, Outbox& out) {
+    rejoin_.on_change(change.group, out.now());
     Client* newcomer = nullptr;
     for (const CpgAddress& address : change.joined) {
         Client* client = address.process.node == service_.self()

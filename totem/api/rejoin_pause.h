@@ -20,16 +20,23 @@ class RejoinPause {
     void on_join(const group::GroupName& group, Instant now) {
         if (has_replicas(group)) {
             joined_at_ = now;
+            quiet_since_.reset();
         }
     }
     // In a longer stay the others have written, so a single restart does not wait.
     void on_leave(const group::GroupName& group, Instant now) {
         if (has_replicas(group) && now - joined_at_ < kRotations * rotation_) {
-            left_at_ = now;
+            quiet_since_ = now;
+        }
+    }
+    // Two nodes that keep crashing would otherwise join in each other's pause.
+    void on_change(const group::GroupName& group, Instant now) {
+        if (quiet_since_ && has_replicas(group)) {
+            quiet_since_ = now;
         }
     }
     [[nodiscard]] bool delays_join(const group::GroupName& group, Instant now) const {
-        return has_replicas(group) && left_at_ && now - *left_at_ < kRotations * rotation_;
+        return has_replicas(group) && quiet_since_ && now - *quiet_since_ < kRotations * rotation_;
     }
 
   private:
@@ -42,7 +49,7 @@ class RejoinPause {
 
     Duration rotation_{};
     Instant joined_at_{};
-    std::optional<Instant> left_at_;  // the end of the last short stay
+    std::optional<Instant> quiet_since_;  // set from the end of a short stay to the next join
 };
 
 }  // namespace totem::ipc

@@ -32,6 +32,17 @@ TEST(RejoinPause, FollowsTheLatestRotationUpToALimit) {
     EXPECT_FALSE(pause.delays_join(replicas, kLeft));
 }
 
+TEST(RejoinPause, BeginsAnewWithEachChangeOfTheGroupUntilTheJoin) {
+    const GroupName replicas(totem::kReplicaGroup);
+    RejoinPause pause = after_stay(replicas, 1s);
+    pause.on_change(replicas, kLeft + 1s);
+    EXPECT_TRUE(pause.delays_join(replicas, kLeft + 2s));
+    pause.on_join(replicas, kLeft + 3s);
+    pause.on_leave(replicas, kLeft + 9s);
+    pause.on_change(replicas, kLeft + 9s);
+    EXPECT_FALSE(pause.delays_join(replicas, kLeft + 9s));
+}
+
 TEST(RejoinPause, SparesASingleRestartAndOtherGroups) {
     const GroupName replicas(totem::kReplicaGroup);
     const GroupName other(totem::kPmxcfsGroup);
