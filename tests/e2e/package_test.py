@@ -33,6 +33,12 @@ ExecStart=sleep infinity
 RequiredBy=corosync.service
 """
 NEWER_COROSYNC = '#!/bin/sh\n[ "$1" = -v ] || { echo "this build has no udpu"; exit 8; }\n'
+# A dpkg that answers once from the saved status, as the real one does if a run of dpkg ends while it reads.
+STALE_DPKG = """#!/bin/sh
+echo >>/run/reads
+! rm /run/stale || set -- --admindir=/root/saved "$@"
+exec /usr/bin/dpkg "$@"
+"""
 KEPT = """
 sha256sum /etc/corosync/{corosync.conf,authkey} /etc/default/corosync
 ls -d /var/lib/corosync/ringid_* /var/log/corosync
@@ -122,6 +128,19 @@ class OneMachine(booted_machines.BootedTest):
             lab.wait_unit(1, "quorate-resume", "inactive")
             self.assertEqual(lab.unit(1, "sbd"), "active", package)
             self.assertNotIn("Failed with result", lab.shell(1, "journalctl --sync; journalctl -u quorate-resume"))
+
+    def test_a_stale_status_does_not_end_the_wait_for_a_ring_daemon(self):
+        lab = self.booted(1)
+        lab.write(1, "/usr/local/bin/dpkg", STALE_DPKG, "755")
+        lab.install("quorate-totemd")
+        lab.write(1, machines.CONF, lab.conf())
+        lab.write(1, "/etc/systemd/system/client.service", CLIENT.format("corosync"))
+        lab.shell(1, "systemctl start client; install -D -t /root/saved /var/lib/dpkg/status")
+        lab.apt(1, "remove", "quorate-totemd")
+        lab.shell(1, "touch /run/stale; : >/run/reads")
+        wait_for("further reads of the status", lambda: len(lab.shell(1, "cat /run/reads")) >= 3, 20)
+        lab.install("corosync")
+        lab.wait_unit(1, "client")
 
     def cluster_of_one(self):
         lab = self.booted(1)
