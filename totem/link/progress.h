@@ -25,7 +25,7 @@ class Progress {
     int rotations_ = 0;     // since the ring has synchronised or served
     int idle_ = 0;          // the last rotations in a row without a new message
     bool new_ring_ = true;  // it has not served yet
-    bool starting_ = true;  // no ring has, so HA does not run yet
+    bool starting_ = true;  // no ring has served since the daemon started
     Seq seq_;               // at the end of the last rotation that counted
 };
 
