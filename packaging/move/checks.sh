@@ -93,7 +93,7 @@ new_totemd_runs() {
     new_totemd -v &>/dev/null && return
     said=$(unpack_needs "$target" "$scratch/libraries") && said=$(new_totemd -v 2>&1) && return
     problem "${nodes[0]}: the package's totemd cannot be tried here: ${said%.}. Run apt update, and check that the" \
-        "package is built for this release (build-deb --suite)."
+        "package is the one for this Debian (+deb12 or +deb13)."
     return 1
 }
 

@@ -17,6 +17,7 @@ simulate_install() { # simulate_install TARGET
     return $status
 }
 
+why_apt_refuses() { grep -m 1 -oE '(Depends|Conflicts|Breaks): .*' <<<"$1" || tail -n 1 <<<"$1"; } # why_apt_refuses SIMULATION
 planned() { awk -v action="$1" '$1 == action {print $2}' <<<"$2"; } # planned Inst|Remv SIMULATION
 
 # Prints what apt would remove without a successor. fuse3, for one, succeeds fuse.
@@ -32,8 +33,8 @@ lost_packages() { # lost_packages SIMULATION
 ask_apt() { # ask_apt TARGET NAME
     local said lost
     if ! said=$(simulate_install "$1"); then
-        echo "apt cannot install $2: $(grep -m 1 -oE '(Depends|Conflicts|Breaks): .*' <<<"$said" || tail -n 1 <<<"$said")." \
-            "Run apt update there$([[ $1 == corosync ]] || echo ', or build the package for its release (build-deb --suite)')."
+        echo "apt cannot install $2: $(why_apt_refuses "$said")." \
+            "Run apt update there$([[ $1 == corosync ]] || echo ', or take the package for its Debian (+deb12 or +deb13)')."
     elif [[ $1 == corosync ]] && ! planned Inst "$said" | grep -qx corosync; then
         echo "apt knows no package corosync. Check its sources, and run apt update there."
     elif lost=$(lost_packages "$said"); then
@@ -47,7 +48,7 @@ ask_apt() { # ask_apt TARGET NAME
 # Unpacks what apt would install for TARGET below DIRECTORY, so that a program can be tried before its installation.
 unpack_needs() { # unpack_needs TARGET DIRECTORY
     local said file names
-    said=$(simulate_install "$1") || { tail -n 1 <<<"$said" && return 1; }
+    said=$(simulate_install "$1") || { why_apt_refuses "$said" && return 1; }
     mapfile -t names < <(planned Inst "$said" | grep -xE 'lib.*|corosync')
     ((${#names[@]})) || return 0
     said=$(cd "$2" && apt-get download -q -o APT::Sandbox::User=root "${names[@]}" 2>&1) ||

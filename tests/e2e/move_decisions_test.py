@@ -59,6 +59,13 @@ class Decisions(unittest.TestCase):
             self.write("corosync.conf", "node {\n%s\n}\n" % line)
             self.assertEqual("totemctl wake" in self.shell('check_all_awake; echo "${problems[*]}"'), refused, line)
 
+    def test_a_package_for_another_debian_is_refused_with_its_reason(self):
+        self.write("apt", " quorate : Depends: libfmt9 but it is not installable\nE: Unable to correct problems\n"
+                          "      [no choices]\n")
+        node = 'scratch=$1 target=q.deb; new_totemd() { false; }; simulate_install() { ! cat "$work/apt"; }\n'
+        for check in "ask_apt q.deb quorate", 'new_totemd_runs; echo "${problems[*]}"':
+            self.assertRegex(self.shell(node + check), r": Depends: libfmt9 but it is not installable\. .*\+deb13")
+
     def test_the_order_of_logins(self):
         order = ["192.0.2.2", "n2", "10.0.0.2", "10.1.0.2"]
         for first, target in enumerate(order):
