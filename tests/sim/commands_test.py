@@ -4,14 +4,11 @@ import json
 import os
 import pty
 import re
-import shlex
 import subprocess
-import tempfile
 import unittest
 
-SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BUILD = os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "build")))
-PROGRAM = os.path.join(BUILD, "bin", "totem-sim")
+from simulator import PROGRAM, SOURCE, SimulatorTest, conf, with_device
+
 SCENARIO = """
 title = "one node is cut off"
 nodes = 3
@@ -29,57 +26,11 @@ within = "%s"
 """
 
 
-def conf(names, totem="", quorum=""):
-    """As Proxmox VE writes it, so with the transport knet."""
-    nodes = "".join("  node {\n    name: %s\n    nodeid: %d\n    quorum_votes: 1\n    ring0_addr: 10.0.0.%d\n  }\n" %
-                    (name, number, number) for number, name in enumerate(names, 1))
-    return ("nodelist {\n%s}\nquorum {\n  provider: corosync_votequorum\n  %s\n}\ntotem {\n  cluster_name: test\n"
-            "  interface {\n    linknumber: 0\n  }\n  link_mode: passive\n  secauth: on\n  version: 2\n  %s\n}\n" %
-            (nodes, quorum, totem))
-
-
-def with_device(net="", device=""):
-    return conf(["a", "b"], totem="transport: udpu", quorum="device {\nmodel: net\nvotes: 1\n%s\n"
-                "net {\nhost: 10.0.0.9\n%s\n}\n}" % (device, net))
-
-
 def preflight(names, round_trip=0.2, loss=0.0):
     paths = [{"from": one, "to": other, "address": "10.0.0.%d" % number, "port": 5405, "loss_percent": loss,
               "round_trip_ms": round_trip, "mtu": 1500, "multicast_loss_percent": 0.0}
              for one in names for number, other in enumerate(names, 1) if one != other]
     return {"passed": True, "machines": names, "networks": [{"subnet": "10.0.0.0/24", "paths": paths}], "problems": []}
-
-
-class SimulatorTest(unittest.TestCase):
-    def setUp(self):
-        directory = tempfile.TemporaryDirectory()
-        self.addCleanup(directory.cleanup)
-        self.directory = directory.name
-
-    def write(self, name, text, encoding="utf-8"):
-        with open(os.path.join(self.directory, name), "w", encoding=encoding) as file:
-            file.write(text)
-
-    def read(self, name):
-        with open(os.path.join(self.directory, name)) as file:
-            return file.read()
-
-    def attempt(self, command, **options):
-        return subprocess.run([PROGRAM, *shlex.split(command)], cwd=self.directory, text=True, capture_output=True,
-                              timeout=3600, **options)
-
-    def text(self, command, status=0, **options):
-        done = self.attempt(command, **options)
-        self.assertEqual((done.returncode, done.stderr), (status, ""), done.stdout)
-        return done.stdout
-
-    def json(self, command, status=0, **options):
-        return json.loads(self.text(command + " --json", status, **options))
-
-    def refused(self, command, error):
-        done = self.attempt(command)
-        self.assertEqual((done.returncode, done.stdout), (2, ""), command)
-        self.assertIn(error, done.stderr)
 
 
 class Partition(SimulatorTest):

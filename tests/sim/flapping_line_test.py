@@ -5,7 +5,7 @@ import os
 import re
 import unittest
 
-from commands_test import SimulatorTest
+from simulator import SimulatorTest
 
 STORY = """
 nodes = 3

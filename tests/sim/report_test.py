@@ -10,7 +10,7 @@ import re
 import subprocess
 import unittest
 
-import commands_test
+from simulator import SimulatorTest, conf
 
 # Goes before the page's own scripts. It writes down errors, and what the charts show.
 PROBE = """<script>
@@ -38,7 +38,7 @@ addEventListener("load", () => {
 </script>"""
 
 
-class Report(commands_test.SimulatorTest):
+class Report(SimulatorTest):
     def chromium(self, page, size, *options):
         # Chromium's own sandbox does not start as root.
         return subprocess.run(
@@ -83,7 +83,7 @@ class Report(commands_test.SimulatorTest):
 
     def test_names_stay_text(self):
         names = ["<u>a</u>", "</script><img/src=x>", "<!--&amp;\"'", "__proto__"]
-        self.write("corosync.conf", commands_test.conf(names))
+        self.write("corosync.conf", conf(names))
         seen = self.page("partition --config corosync.conf --sites '<iframe>=1-3/b=4' --after 2s --seeds 1")
         for name in names + ["Site <iframe> keeps quorum"]:
             self.assertIn(name, seen["text"])

@@ -4,7 +4,7 @@ import re
 import unittest
 from pathlib import Path
 
-from commands_test import SimulatorTest, conf, with_device
+from simulator import SimulatorTest, conf, with_device
 
 STORIES = sorted(Path(__file__).parent.glob("stories/*.toml"))
 NEAR_THE_LIMIT = STORIES[0].with_name("reports_on_a_slow_ring.toml")
