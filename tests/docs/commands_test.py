@@ -35,7 +35,7 @@ OTHERWISE = {
     "./quickstart --local": ("tests/e2e/local_cluster_test.py", '"quickstart", "--local"'),
     "./check --only e2e_load": ("tests/e2e/CMakeLists.txt", "quorate_lab_test(e2e_load "),
     "./check --only e2e_ring": ("tests/e2e/CMakeLists.txt", "quorate_lab_test(e2e_ring "),
-    "pvecm sleep": ("tests/e2e/sleep_test.py", 'pvecm(node, "sleep", "-yes")'),
+    "pvecm sleep": ("tests/e2e/sleep_lab.py", 'pvecm(node, "sleep", "-yes")'),
     "totemctl cfg -s": ("tests/e2e/knet_cluster_test.py", '"totemctl", "cfg", "-s"'),
     "packaging/need build": (FRESH_ROOT_TEST, "mapfile -t steps"),
     "cmake --fresh --preset programs && cmake --build --preset programs": (FRESH_ROOT_TEST, "mapfile -t steps"),
@@ -71,6 +71,11 @@ class Commands(unittest.TestCase):
 
     def test_the_listed_tests_still_run_them(self):
         self.assertEqual([command for command, (test, text) in ELSEWHERE.items() if text not in shown.read(test)], [])
+
+    def test_the_example_in_the_readme_of_the_tests_is_a_test_that_runs(self):
+        self.assertEqual(shown.BLOCK.findall(shown.read("tests/README.md")),
+                         [("python", shown.read("tests/e2e/example_test.py"))])
+        self.assertIn("/example_test.py)", shown.read("tests/e2e/CMakeLists.txt"))
 
     def test_a_new_command_is_found_however_it_is_shown(self):
         guide = "```console\nnode1# pvecm nodes -json\n[]\n```\n\nAs `pvecm nodes` or `pvecm` shows.\n"

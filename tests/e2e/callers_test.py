@@ -16,11 +16,11 @@ import harness
 import machines
 from harness import long_only
 from machines import TOOLS
+from proxmox_stand_in import CERTIFICATE
 
 UNPACKED = os.path.join(harness.BUILD, "ansible")
 ANSIBLE = ("LC_ALL=C.UTF-8 PYTHONPATH={0}/usr/lib/python3/dist-packages /usr/bin/python3 {0}/usr/bin/ansible all "
            "-i $HOSTNAME, -e ansible_python_interpreter=/usr/bin/python3 ").format(UNPACKED)
-CERTIFICATE = ":".join(["AB"] * 32)
 PASSWORD = "made up"
 ANSWERS = "printf '%s\\nyes\\n' | " % PASSWORD
 PROMPT = re.compile(rb"(\(yes/no\S* |password.*: )\Z")

@@ -1,30 +1,25 @@
 #!/usr/bin/env python3
 """The pve2 service of real daemons, as root and as www-data; status values, the cluster log and metrics."""
 
-import grp
 import json
 import os
-import pwd
 import re
 import signal
-import subprocess
 import time
 import unittest
 from errno import EACCES, ECHRNG, EFBIG, EINVAL, EMSGSIZE, ENOENT, EPERM
 
+import api_lab
 import files
 import harness
 import pve2_client as pve2
+from api_lab import ROOT, RRD_FILES, WWW
 from files import MOUNT
 from harness import OURS, wait_for
 
-ROOT = (0, 0)
-WWW = (pwd.getpwnam("www-data").pw_uid, grp.getgrnam("www-data").gr_gid)
 NOBODY = 65534
 OK = (0, b"")
 VERSION, MEMBERS, GUESTS, METRICS = ((number, b"") for number in (1, 2, 3, 10))
-RRD = os.path.join(harness.BUILD, "rrd")
-RRD_FILES = "/var/lib/rrdcached/db"
 
 CONFIGS = {
     "nodes/node1/qemu-server/100.conf":
@@ -45,77 +40,7 @@ for guest in range(100, 10100):
 """
 
 
-class Client:
-    """One connection on a node. A call sends a request and returns the reply."""
-
-    def __init__(self, lab, node, user=ROOT, buffer_bytes=pve2.BUFFER_BYTES):
-        self.child = lab.popen(node, "python3", pve2.__file__, *map(str, (*user, buffer_bytes)),
-                               stdin=subprocess.PIPE)
-        self.result()
-
-    def result(self):
-        line = self.child.stdout.readline()
-        assert line.startswith("{"), line + self.child.stdout.read()
-        result = json.loads(line)
-        if "failed" in result:
-            self.close()
-            raise OSError(result["failed"], os.strerror(result["failed"]))
-        return result
-
-    def __call__(self, request, size=None, unread=0):
-        order = {"id": request[0], "payload": request[1].hex(), "size": size, "unread": unread}
-        print(json.dumps(order), file=self.child.stdin, flush=True)
-        result = self.result()
-        return result["error"], bytes.fromhex(result["data"])
-
-    def json(self, request):
-        error, data = self(request)
-        assert error == 0, os.strerror(error)
-        return json.loads(data)
-
-    def messages(self, *words):
-        return [entry["msg"] for entry in self.json(pve2.get_log(*words))["data"]]
-
-    def close(self):
-        self.child.stdin.close()
-
-
-class ApiTest(files.FilesTest):
-    def connect(self, *words):
-        client = Client(self.lab, *words)
-        self.addCleanup(client.close)
-        return client
-
-    def wait_reply(self, client, request, reply):
-        wait_for("the reply %r to %r" % (reply[1][:100] or reply[0], request[1].replace(b"\0", b"")),
-                 lambda: client(request) == reply, 15)
-
-    def start_rrdcached(self, node):
-        subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), RRD, "rrd"], check=True)
-        self.lab.run(node, "mkdir", "-p", RRD_FILES)
-        self.lab.lab("start", str(node), "rrdcached%d" % node, RRD + "/usr/bin/rrdcached", "-g", "-B", "-F",
-                     "-b", RRD_FILES, "-l", "unix:/run/rrdcached.sock", "-p", "/run/rrdcached.pid")
-        wait_for("rrdcached", lambda: "rrdcached.sock" in self.lab.run(node, "ls", "/run"), 10)
-
-    def rrdtool(self, node, *words):
-        return self.lab.run(node, RRD + "/usr/bin/rrdtool", *words, check=False)
-
-    def wait_rrd(self, node, name, sample_time, values):
-        """Until rrdcached has this sample as the newest of that file."""
-        def last():
-            self.rrdtool(node, "flushcached", "-d", "unix:/run/rrdcached.sock", RRD_FILES + "/" + name)
-            return self.rrdtool(node, "lastupdate", RRD_FILES + "/" + name)
-        harness.wait_text("%s on node %d" % (name, node), last, "%s: %s\n" % (sample_time, values))
-
-    def install_proxmox(self, node, version):
-        self.lab.write(node, "/var/lib/dpkg/status",
-                       "Package: pve-manager\nStatus: install ok installed\nVersion: %s\n" % version)
-
-    def signal_rrdcached(self, node, number):
-        self.lab.run(node, "kill", "-%d" % number, self.lab.run(node, "cat", "/run/rrdcached.pid").strip())
-
-
-class ThreeNodes(ApiTest):
+class ThreeNodes(api_lab.ApiTest):
     def test_every_request(self):
         self.ring([OURS] * 3)
         for name, content in CONFIGS.items():
@@ -354,7 +279,7 @@ class ThreeNodes(ApiTest):
         self.assertIsNotNone(self.pid(3))
 
 
-class OneNode(ApiTest):
+class OneNode(api_lab.ApiTest):
     def setUp(self):
         self.lab = self.cluster([OURS])
         self.addCleanup(self.show_cfsd_logs, self.lab)

@@ -5,6 +5,7 @@ import unittest
 
 import files
 from harness import OURS, long_only, wait_for
+from scripts import SWEEP
 
 GUESTS = """
 import os
@@ -32,16 +33,6 @@ print(len(held), error)
 os.seteuid(0)
 os.seteuid(33)
 use(sys.argv[1])
-"""
-# Removes at once far more than the history may keep. Rows of 1,030 bytes waste half of each page.
-SWEEP = """
-import os, sys
-count, size = map(int, sys.argv[1:])
-os.mkdir('/etc/pve/a%d' % size)
-for i in range(count):
-    with open('/etc/pve/a%d/%d' % (size, i), 'wb') as file:
-        file.write(os.urandom(size))
-os.rename('/etc/pve/a%d' % size, '/etc/pve/b%d' % size)
 """
 # Replaces one of 50 files after the other.
 SAVES = """

@@ -2,83 +2,17 @@
 """Histories that part after an override: which side is kept, what pvecm status says, and pvecm conflict."""
 
 import json
-import os
 import unittest
 
-import files
+import admin_lab
 import harness
+from admin_lab import HOST_CONF, STATE, lab_groups
 from files import MOUNT
 from harness import OURS, wait_for
-
-PVECM = os.path.join(harness.BIN, "pvecm")
-HOST_CONF = "/etc/corosync/corosync.conf"
-STATE = "/var/lib/pve-cluster"
+from scripts import LOCKER
 
 
-def lab_groups(*groups):
-    return [",".join(map(str, group)) for group in groups]
-
-
-class AdminTest(files.FilesTest):
-    def attempt(self, node, *words, typed=""):
-        """Exit status and output of pvecm."""
-        done = self.lab.lab("run", str(node), PVECM, *words, check=False, timeout=60, text=True, input=typed,
-                            stdout=harness.subprocess.PIPE, stderr=harness.subprocess.STDOUT)
-        if os.environ.get("QUORATE_SHOW"):  # a transcript, as the guide has one
-            print("node%d# pvecm %s\n%s" % (node, " ".join(words), done.stdout))
-        return done.returncode, done.stdout
-
-    def pvecm(self, node, *words, code=0):
-        status, output = self.attempt(node, *words)
-        self.assertEqual(status, code, output)
-        return output
-
-    def files_status(self, node):
-        return json.loads(self.attempt(node, "status", "--json")[1])["files"]
-
-    def override(self, nodes):
-        self.lab.wait_members(nodes, 20, quorate=False)
-        self.pvecm(nodes[0], "expected", str(len(nodes)), "-yes")
-        self.wait_writable(nodes)
-
-    def power_off(self, *nodes):
-        for node in nodes:
-            self.lab.end(node, "cfsd")
-            self.lab.end(node, "totemd")
-        for node in nodes:
-            wait_for("the end of node %d" % node, lambda n=node: not self.pid(n) and not self.lab.pid(n), 5)
-
-    def shut_down(self, node):
-        self.stop(node)
-        self.lab.stop(node)
-
-    def boot(self, *nodes):
-        self.lab.start(*nodes)
-        for node in nodes:
-            self.start(node)
-
-    def heal(self):
-        self.lab.lab("heal")
-        self.lab.wait_members(self.lab.nodes(), 20)
-
-    def saved_files(self, node):
-        """The contents of the files that pvecm can restore, by their path."""
-        wait_for("saved changes", lambda: self.files_status(node)["saved"], 10)
-        self.pvecm(node, "conflict", "restore", "-to", "/run/saved")
-        paths = self.lab.run(node, "find", "/run/saved", "-type", "f", "-printf", "%P\\n").split()
-        return {path: self.lab.run(node, "cat", "/run/saved/" + path) for path in paths}
-
-    def assert_nothing_lost(self, **contents):
-        """All nodes write, have these files, and report no trouble."""
-        nodes = self.lab.nodes()
-        self.wait_status(nodes, 25, writable=True, synced=nodes)
-        for node in nodes:
-            self.assertEqual({name: self.read(node, name) for name in contents}, contents)
-            self.assertEqual(self.files_status(node)["saved"], [])
-        self.write(nodes[-1], "after", "x")
-
-
-class OneSideWrote(AdminTest):
+class OneSideWrote(admin_lab.AdminTest):
     @harness.long_only
     def test_an_override_without_writes(self):
         """It loses against the majority's write, however many epochs it opened."""
@@ -158,10 +92,8 @@ class OneSideWrote(AdminTest):
         self.assert_nothing_lost(a="acknowledged")
 
 
-class LostDisk(AdminTest):
+class LostDisk(admin_lab.AdminTest):
     """Only node 1 still has an acknowledged file, and its history has forgotten the write."""
-
-    LOCKER = "import os, sys\nfor _ in range(2500):\n    os.mkdir(sys.argv[1])\n    os.rmdir(sys.argv[1])"
 
     def lose(self, damage):
         self.ring([OURS] * 3, token=500)
@@ -174,7 +106,7 @@ class LostDisk(AdminTest):
         self.start(2)
         self.wait_writable([1, 2])
         self.write(1, "a", "acknowledged")
-        self.lab.lab("run", "1", "python3", "-c", self.LOCKER, MOUNT + "/priv/lock/busy", timeout=300)
+        self.lab.lab("run", "1", "python3", "-c", LOCKER, MOUNT + "/priv/lock/busy", timeout=300)
         last_epoch = self.status(1)["epoch"]
         self.power_off(1, 2)
         self.lab.run(2, "sh", "-c", damage)
@@ -202,7 +134,7 @@ class LostDisk(AdminTest):
         self.lose("rm -r %s && cp -a /run/image %s" % (STATE, STATE))
 
 
-class TwoNode(AdminTest):
+class TwoNode(admin_lab.AdminTest):
     def both_write(self):
         self.ring([OURS] * 2, token=500, quorum="two_node: 1")
         self.lab.lab("partition", "1", "2")
@@ -238,7 +170,7 @@ class TwoNode(AdminTest):
         self.assertEqual(self.saved_files(1), {"a": "of node 2"})
 
 
-class BothSidesWrote(AdminTest):
+class BothSidesWrote(admin_lab.AdminTest):
     LARGE = "".join("line %d\n" % i for i in range(20000))  # several pages of the control protocol
 
     def write_before(self):
@@ -390,7 +322,7 @@ class BothSidesWrote(AdminTest):
         self.assertEqual(self.read(1, "corosync.conf"), wanted)
 
 
-class FullDisk(AdminTest):
+class FullDisk(admin_lab.AdminTest):
     def test_cfsd_starts_read_only_and_names_it(self):
         """With a database, and no room for its log. The same status also tells of a stopped cfsd."""
         self.lab = self.cluster([OURS])

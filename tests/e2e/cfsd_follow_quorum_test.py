@@ -1,59 +1,19 @@
 #!/usr/bin/env python3
 """As under Proxmox VE: encrypted knet, HA's status files all the time, and files_follow_quorum."""
 
-import json
 import re
 import signal
 import unittest
 
-import cfsd_conflict_test as conflict
-import device_test
 import harness
+import proxmox_lab
+from admin_lab import HOST_CONF, STATE
 from files import DATABASE, MOUNT
-from harness import OURS, wait_for
-
-OPTION = "files_follow_quorum: yes\n"
-KNET = {"transport": "knet", "secauth": True, "networks": 2}
-GUEST = "nodes/node1/qemu-server/100.conf"
-# It writes while it can. At each start it rewrites one more file, as a boot does.
-HA = """d=/etc/pve/nodes/node$0
-until mkdir -p $d /etc/pve/priv && date >/etc/pve/priv/authorized_keys; do sleep 1; done
-while sleep 1; do date >$d/lrm_status.tmp.7 && mv $d/lrm_status.tmp.7 $d/lrm_status; done"""
+from harness import wait_for
+from proxmox_lab import GUEST, OPTION
 
 
-class ProxmoxTest(conflict.AdminTest):
-    def shell(self, node, script):
-        return self.lab.run(node, "sh", "-ec", script)
-
-    def run_ha(self, *nodes):
-        for node in nodes:
-            self.lab.lab("start", str(node), "ha%d" % node, "flock", "-n", "/run/ha", "sh", "-c", HA, str(node))
-
-    def add_guest(self, *nodes):
-        self.shell(1, "mkdir -p %s/nodes/node1/qemu-server" % MOUNT)
-        self.write(1, GUEST, "memory: 512")
-        self.spread(1, *nodes)
-
-    def begin(self, count, quorum=OPTION):
-        self.ring([OURS] * count, quorum=quorum, **KNET)
-        self.add_guest(*self.lab.nodes())
-
-    def status_changes(self, node):
-        version = self.status(node)["version"]
-        wait_for("HA's status of node %d" % node, lambda: self.status(node)["version"] >= version + 6, 30)
-
-    def problems(self, node):
-        found = json.loads(self.attempt(node, "explain", "--json")[1])
-        return {each["cause"]: json.dumps(each) for each in found["problems"] + found["warnings"]}
-
-    def wait_regular(self, nodes):
-        self.wait_status(nodes, 40, writable=True, synced=nodes, override=False)
-
-    def work(self, node):
-        self.shell(node, "mkdir %s/work; cd %s/work; for i in $(seq 100); do echo $i >$i; done" % (MOUNT, MOUNT))
-
-
-class TwoHistories(ProxmoxTest):
+class TwoHistories(proxmox_lab.ProxmoxTest):
     def test_a_running_majority_keeps_its_guests(self):
         self.begin(3, quorum="")
         self.assertIn("files_follow_quorum: no (the default without Proxmox VE)", self.pvecm(1, "status"))
@@ -136,36 +96,7 @@ class TwoHistories(ProxmoxTest):
         self.assertEqual(self.saved_files(2), {GUEST: "of node 1"})
 
 
-class DeviceTest(ProxmoxTest):
-    background, start_device = device_test.Device.background, device_test.Device.start_device
-
-    def begin_with_device(self, count=2, algorithm="ffsplit"):
-        arbiter = count + 1
-        device = device_test.DEVICE.replace("ffsplit", algorithm).replace("votes: 1", "votes: %d" % (count - 1))
-        self.lab = self.cluster([OURS] * count, quorum=OPTION + device.replace("0.3", "0.%d" % arbiter), strangers=1,
-                                **KNET)
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.run(arbiter, "mkdir", "-p", "/run/corosync-qnetd")
-        self.background(self.lab, arbiter, "qnetd", device_test.QNETD, "-f", "-s", "off")
-        self.boot(*self.lab.nodes())
-        self.wait_regular(self.lab.nodes())
-        for node in self.lab.nodes():
-            wait_for("the device's vote", lambda: "A,V," in self.attempt(node, "status")[1], 40)
-        self.add_guest(*self.lab.nodes())
-
-    def boot(self, *nodes):
-        super().boot(*nodes)
-        for node in nodes:
-            self.lab.run(node, "mkdir", "-p", "/run/corosync-qdevice")
-            self.start_device(self.lab, node)
-
-    def power_off(self, *nodes):
-        super().power_off(*nodes)
-        for node in nodes:
-            self.lab.end(node, "corosync-qdevice")
-
-
-class Device(DeviceTest):
+class Device(proxmox_lab.DeviceTest):
     def writes_alone(self, node):
         """Within 15 s of quorum."""
         wait_for("quorum", lambda: self.attempt(node, "status")[0] == 0, 90)
@@ -182,7 +113,7 @@ class Device(DeviceTest):
         self.begin_with_device()
         self.assertIn("files_follow_quorum: yes (set in corosync.conf)", self.pvecm(1, "status"))
         self.assertIn("files_follow_quorum: yes (set in corosync.conf)",
-                      self.pvecm(1, "config", "check", conflict.HOST_CONF))
+                      self.pvecm(1, "config", "check", HOST_CONF))
         self.power_off(1, 2)
         self.boot(2)
         self.writes_alone(2)
@@ -224,12 +155,12 @@ class Device(DeviceTest):
         self.writes_alone(3)
 
 
-class OldDatabases(ProxmoxTest):
+class OldDatabases(proxmox_lab.ProxmoxTest):
     def restore_on(self, nodes, name):
         """Each of `nodes` gets back the file `name` of a time before the last write."""
-        path = "%s/%s" % (conflict.STATE, name)
+        path = "%s/%s" % (STATE, name)
         for node in 1, 2, 3:
-            self.shell(node, "touch %s/config.db" % conflict.STATE)
+            self.shell(node, "touch %s/config.db" % STATE)
             self.stop(node)
             self.shell(node, "cp %s /run/old" % path)
             self.start(node)
@@ -254,7 +185,7 @@ class OldDatabases(ProxmoxTest):
         self.restore_on([1, 2, 3], "config.db")
         self.wait_regular([1, 2, 3])
         self.assertEqual((self.read(2, GUEST), "last" in self.listing(2)), ("memory: 512", False))
-        self.assertIn("cfs.db.replaced.", self.shell(1, "ls %s/backup" % conflict.STATE))
+        self.assertIn("cfs.db.replaced.", self.shell(1, "ls %s/backup" % STATE))
 
     @harness.long_only
     def test_config_db_is_restored_on_one_node(self):
@@ -278,7 +209,7 @@ class OldDatabases(ProxmoxTest):
         self.assertIn("was older at its start", self.problems(1)["store_repaired"])
 
 
-class Locks(ProxmoxTest):
+class Locks(proxmox_lab.ProxmoxTest):
     @harness.long_only
     def test_a_dead_nodes_lock_is_removed_in_local_mode(self):
         self.begin(2)

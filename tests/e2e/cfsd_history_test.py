@@ -9,20 +9,11 @@ import files
 import harness
 from files import MOUNT
 from harness import OURS
+from scripts import ANSIBLE
 
 PVECM = os.path.join(harness.BIN, "pvecm")
 SOURCE = """mkdir -p /run/src/sub && cd /run/src && echo a >sub/a && echo s >secret && chmod 600 secret &&
     chown -R 1000:1000 . && touch -d @1000000 sub/a"""
-# The system calls of Ansible's copy module: a temporary file, its owner and mode, a rename, then the wanted mode.
-ANSIBLE = """
-import os, shutil, sys, tempfile
-fd, temporary = tempfile.mkstemp(prefix='.ansible_tmp', dir=os.path.dirname(sys.argv[1]), suffix='storage.cfg')
-os.close(fd)
-shutil.copy2('/run/src/sub/a', temporary)
-os.chown(temporary, 0, 0)
-os.rename(temporary, sys.argv[1])
-os.chmod(sys.argv[1], 0o644)
-"""
 
 
 class History(files.FilesTest):

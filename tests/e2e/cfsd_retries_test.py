@@ -7,9 +7,9 @@ import subprocess
 import unittest
 
 import files
-from cfsd_bounds_test import SWEEP
 from files import MOUNT
 from harness import OURS, wait_for
+from scripts import SWEEP
 
 
 class Retries(files.FilesTest):

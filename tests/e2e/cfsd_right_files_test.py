@@ -4,12 +4,13 @@
 import signal
 import unittest
 
-import cfsd_conflict_test as conflict
-import cfsd_follow_quorum_test as proxmox
 import files
 import harness
+import proxmox_lab
+from admin_lab import HOST_CONF, STATE
 from files import MOUNT
 from harness import OURS, wait_for
+from proxmox_lab import GUEST, KNET, OPTION
 
 # Each has its own directory, since the kernel runs one rename at a time in a directory.
 KILLED_REPLACES = """cd /etc/pve; for d in d*; do
@@ -18,14 +19,14 @@ KILLED_REPLACES = """cd /etc/pve; for d in d*; do
 done; wait"""
 
 
-class WaitingWrites(proxmox.ProxmoxTest):
+class WaitingWrites(proxmox_lab.ProxmoxTest):
     def test_a_killed_copy_does_not_empty_the_file_later(self):
-        self.ring([OURS] * 3, quorum=proxmox.OPTION, token=8000, **proxmox.KNET)
+        self.ring([OURS] * 3, quorum=OPTION, token=8000, **KNET)
         self.write(1, "storage.cfg", "old")
         self.spread(1, 3)
         self.lab.lab("partition", "1,2", "3")
         self.wait_status([3], 30, writable=False)
-        said = self.shell(3, "timeout 2 cp %s %s/storage.cfg || echo $?" % (conflict.HOST_CONF, MOUNT))
+        said = self.shell(3, "timeout 2 cp %s %s/storage.cfg || echo $?" % (HOST_CONF, MOUNT))
         self.assertEqual(said.strip(), "124")
         self.write(1, "storage.cfg", "new")
         self.heal()
@@ -34,7 +35,7 @@ class WaitingWrites(proxmox.ProxmoxTest):
         self.assertEqual(self.read(3, "storage.cfg"), "new")
 
 
-class Outages(proxmox.ProxmoxTest):
+class Outages(proxmox_lab.ProxmoxTest):
     def assert_work_stays(self):
         self.wait_regular([1, 2, 3])
         self.assertEqual([len(self.listing(node, "work")) for node in (1, 2, 3)], [100] * 3)
@@ -58,14 +59,14 @@ class Outages(proxmox.ProxmoxTest):
         self.begin(3)
         for node in 1, 2:
             self.stop(node)
-            self.lab.run(node, "cp", "-a", conflict.STATE, "/run/image")
+            self.lab.run(node, "cp", "-a", STATE, "/run/image")
         for node in 1, 2:
             self.start(node)
         self.wait_regular([1, 2, 3])
         meanwhile()
         self.power_off(3, 1, 2)
         for node in 1, 2:
-            self.shell(node, "rm -rf {0}/* /run/cfsd*; cp -a /run/image/. {0}".format(conflict.STATE))
+            self.shell(node, "rm -rf {0}/* /run/cfsd*; cp -a /run/image/. {0}".format(STATE))
         self.boot(1, 2)
         self.wait_regular([1, 2])
 
@@ -98,7 +99,7 @@ class Outages(proxmox.ProxmoxTest):
         self.work(3)
         self.power_off(3, 1, 2)
         for node in 1, 2:
-            self.shell(node, "rm -rf {0}/* /run/cfsd*; cp /run/config.db {0}".format(conflict.STATE))
+            self.shell(node, "rm -rf {0}/* /run/cfsd*; cp /run/config.db {0}".format(STATE))
         self.boot(1, 2)
         self.wait_regular([1, 2])
         self.write(1, "boot", "x")
@@ -108,7 +109,7 @@ class Outages(proxmox.ProxmoxTest):
     def delete_guest_on_third(self):
         self.lab.lab("partition", "1,2", "3")
         self.override([3])
-        self.shell(3, "rm %s/%s" % (MOUNT, proxmox.GUEST))
+        self.shell(3, "rm %s/%s" % (MOUNT, GUEST))
         self.work(3)
         self.write(1, "nodes/node1/lrm_status", "x")
 
@@ -119,9 +120,9 @@ class Outages(proxmox.ProxmoxTest):
         self.lab.lab("heal")
         self.boot(1, 2)
         self.assert_work_stays()
-        wait_for("the saved guest", lambda: proxmox.GUEST in self.attempt(3, "conflict", "show")[1], 20)
+        wait_for("the saved guest", lambda: GUEST in self.attempt(3, "conflict", "show")[1], 20)
         self.pvecm(3, "conflict", "restore", "-all", "-force")
-        self.assertEqual(self.read(3, proxmox.GUEST), "memory: 512")
+        self.assertEqual(self.read(3, GUEST), "memory: 512")
 
     def replace_cfsd(self, node, programs):
         self.stop(node)
@@ -138,11 +139,11 @@ class Outages(proxmox.ProxmoxTest):
             self.heal()
             self.wait_regular([1, 2, 3])
             self.replace_cfsd(older, harness.BIN)
-            self.assertEqual(self.read(3, proxmox.GUEST), "memory: 512")
+            self.assertEqual(self.read(3, GUEST), "memory: 512")
             self.assertNotRegex(self.log(older), "cannot be read|newer protocol")
 
 
-class UnacknowledgedTail(proxmox.DeviceTest):
+class UnacknowledgedTail(proxmox_lab.DeviceTest):
     def write_stays(self, restart):
         """Node 1 stores most of 12 replaces of node 2 after their callers were killed, and after a cut."""
         self.shell(2, "cd %s; mkdir $(seq -f d%%g 12)" % MOUNT)
@@ -158,13 +159,13 @@ class UnacknowledgedTail(proxmox.DeviceTest):
         if restart:
             self.start(2)
         self.wait_status([2], 60, writable=True, synced=[2])
-        self.write(2, proxmox.GUEST, "acknowledged")
+        self.write(2, GUEST, "acknowledged")
         self.heal()
         self.wait_regular([1, 2])
-        self.assertEqual([self.read(node, proxmox.GUEST) for node in (1, 2)], ["acknowledged"] * 2)
+        self.assertEqual([self.read(node, GUEST) for node in (1, 2)], ["acknowledged"] * 2)
 
     def test_with_two_node(self):
-        self.begin(2, proxmox.OPTION + "two_node: 1")
+        self.begin(2, OPTION + "two_node: 1")
         self.write_stays(restart=False)
 
     @harness.long_only
@@ -174,7 +175,7 @@ class UnacknowledgedTail(proxmox.DeviceTest):
 
 
 @harness.long_only
-class StalledMember(proxmox.DeviceTest):
+class StalledMember(proxmox_lab.DeviceTest):
     def goes_on_and_is_cut_off(self, resume):
         self.shell(1, "mkdir -p %s/priv/lock/held" % MOUNT)
         self.work(1)

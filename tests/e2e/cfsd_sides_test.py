@@ -4,13 +4,15 @@
 import json
 import unittest
 
-import cfsd_conflict_test as conflict
+import admin_lab
 import harness
+from admin_lab import HOST_CONF, STATE, lab_groups
 from files import MOUNT
 from harness import OURS, wait_for
+from scripts import LOCKER
 
 
-class ServiceTest(conflict.AdminTest):
+class ServiceTest(admin_lab.AdminTest):
     def shell(self, node, script):
         self.lab.lab("run", str(node), "sh", "-ec", "cd %s; %s" % (MOUNT, script), timeout=120)
 
@@ -67,7 +69,7 @@ class RepairedNode(ServiceTest):
 
     def meets_a_new_majority(self, transport):
         self.outage(transport=transport)
-        self.lab.run(2, "rm", "-r", conflict.STATE)
+        self.lab.run(2, "rm", "-r", STATE)
         self.boot(2)
         self.wait_synced([2, 3])
         self.pvecm(3, "expected", "3", "-yes")
@@ -111,7 +113,7 @@ class Restore(ServiceTest):
         nodes = self.lab.nodes()
         self.shell(1, before)
         self.spread(1, *nodes)
-        self.lab.lab("partition", *conflict.lab_groups(nodes[:count // 2], nodes[count // 2:]))
+        self.lab.lab("partition", *lab_groups(nodes[:count // 2], nodes[count // 2:]))
         self.override(nodes[:count // 2])
         self.shell(1, lost)
         self.wait_synced(nodes[count // 2:])
@@ -142,13 +144,13 @@ class Restore(ServiceTest):
         self.ring([OURS] * 3, token=1000)
         self.write(1, "both", "of the cluster")
         self.stop(3)
-        self.lab.run(3, "rm", "-r", conflict.STATE)
-        self.lab.run(3, "mv", conflict.HOST_CONF, "/run/conf")
+        self.lab.run(3, "rm", "-r", STATE)
+        self.lab.run(3, "mv", HOST_CONF, "/run/conf")
         self.start(3)
         self.wait_writable([3])
         self.shell(3, "printf foreign | tee both >own")
         self.stop(3)
-        self.lab.run(3, "mv", "/run/conf", conflict.HOST_CONF)
+        self.lab.run(3, "mv", "/run/conf", HOST_CONF)
         self.start(3)
         self.wait_synced([1, 2, 3])
         self.assertEqual(self.remedies(1), ["pvecm conflict dismiss"])
@@ -196,7 +198,7 @@ class Unattended(ServiceTest):
             self.start(1)
             self.wait_synced([1, 2])
             self.write(1, "a", "edit %d" % number)
-        self.lab.lab("run", "1", "python3", "-c", conflict.LostDisk.LOCKER, MOUNT + "/priv/lock/busy", timeout=300)
+        self.lab.lab("run", "1", "python3", "-c", LOCKER, MOUNT + "/priv/lock/busy", timeout=300)
         self.boot(3)
         self.wait_synced([1, 2, 3])
         self.assertEqual(self.remedies(1), [])

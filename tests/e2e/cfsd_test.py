@@ -10,7 +10,7 @@ import files
 import harness
 from files import DATABASE, MOUNT
 from harness import OURS, PEERS, wait_for
-from process_test import NOTIFIED
+from scripts import NOTIFIED
 
 
 class Cluster(files.FilesTest):

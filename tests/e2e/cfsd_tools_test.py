@@ -5,11 +5,12 @@ import json
 import unittest
 from errno import EPERM
 
+import api_lab
 import pve2_client as pve2
-from cfsd_api_test import WWW, ApiTest
-from cfsd_history_test import ANSIBLE
+from api_lab import WWW
 from files import MOUNT
 from harness import OURS
+from scripts import ANSIBLE
 
 GUEST = "nodes/node1/qemu-server/100.conf"
 # Everything in it is for its owner only.
@@ -18,7 +19,7 @@ PRIVATE_COPY = """umask 077; mkdir -p /run/src/sub /run/copy/nodes/node1/qemu-se
 OPENED = '"/etc/pve/%s" stays readable by www-data'
 
 
-class Tools(ApiTest):
+class Tools(api_lab.ApiTest):
     def shell(self, node, script):
         return self.lab.run(node, "sh", "-ec", "cd %s; %s" % (MOUNT, script))
 

@@ -6,25 +6,14 @@ import os
 import re
 import unittest
 
+import device_lab
 import files
 import harness
+from device_lab import ARBITER, DEVICE, QNETD
 from harness import OURS, PEERS, wait_for
 
-ARBITER = 3  # the machine of qnetd; no node
-DEVICE = """device {
-  model: net
-  votes: 1
-  net {
-    host: 10.99.0.%d
-    algorithm: ffsplit
-    tls: off
-  }
-}""" % ARBITER
-QDEVICE = "usr/sbin/corosync-qdevice"
-QNETD = "usr/bin/corosync-qnetd"
 
-
-class Device(files.FilesTest):
+class Device(device_lab.DevicePrograms, files.FilesTest):
     def pair(self, daemons=(OURS, OURS), quorum=DEVICE):
         """Two nodes and the arbiter; the device votes for both nodes."""
         cluster = self.start_pair(daemons, quorum)
@@ -46,16 +35,10 @@ class Device(files.FilesTest):
         for node in 1, 2:
             self.wait_votes(cluster, node, 3)
 
-    def background(self, cluster, machine, name, program, *words):
-        cluster.lab("start", str(machine), name, *harness.PEER_ENV, os.path.join(harness.PEER, program), *words)
-
     def start_arbiter(self, cluster):
         self.background(cluster, ARBITER, "qnetd", QNETD, "-f", "-s", "off")
         tool = [*harness.PEER_ENV, os.path.join(harness.PEER, QNETD + "-tool"), "-s"]
         wait_for("qnetd", lambda: "QNetd address" in cluster.run(ARBITER, *tool, check=False), 10)
-
-    def start_device(self, cluster, node):
-        self.background(cluster, node, "qdevice%d" % node, QDEVICE, "-f", "-d")
 
     def votes(self, cluster, node):
         """(quorate, total votes, what the device says on this node) as corosync-quorumtool has it."""

@@ -5,102 +5,17 @@ The deadlines tell fast exclusion from Totem's timers, which cannot exclude a no
 timeout. bench/failover measures the times.
 """
 
-import time
 import unittest
 
-import files
+import failover_lab
 import harness
 import timeline
+from failover_lab import FIVE
 from harness import long_only
 from traffic import Traffic
 
-FIVE = [harness.OURS] * 5
-COEFFICIENT = 650
 
-PAUSE = """
-import os, signal, sys, time
-os.kill(int(sys.argv[1]), signal.SIGSTOP)
-time.sleep(float(sys.argv[2]))
-os.kill(int(sys.argv[1]), signal.SIGCONT)
-"""
-
-
-class FailoverTest(files.FilesTest):
-    def begin(self, daemons, programs=None, **options):
-        """A ring without cfsd."""
-        self.lab = self.cluster(daemons, **options)
-        self.lab.programs = programs or {}
-        began = harness.now()
-        timeline.watch_quorum(self.lab)
-        self.lab.start()
-        timeline.quorate_ring(self.lab, self.lab.nodes(), began, 90)
-        self.lab.wait_members(self.lab.nodes(), 30)
-
-    def begin_with_traffic(self, **options):
-        self.begin(FIVE, **options)
-        for node in self.lab.nodes():
-            self.start(node)
-        self.wait_writable(self.lab.nodes())
-        self.traffic = Traffic(self, self.lab)
-
-    def base_token(self):
-        return (self.lab.token or 3000) / 1000
-
-    def effective_token(self):
-        return self.base_token() + (len(self.lab.nodes()) - 2) * COEFFICIENT / 1000
-
-    def assert_no_change(self, fault, seconds, meanwhile=lambda: time.sleep(0.1), nodes=None):
-        """From fault() until `seconds` later, no node reports a new membership or a change of quorum."""
-        def reports():
-            return {node: timeline.lines(self.lab, "quorum", node) for node in nodes or self.lab.nodes()}
-        before = reports()
-        fault()
-        end = harness.now() + seconds
-        while harness.now() < end:
-            meanwhile()
-            self.assertEqual(reports(), before)
-
-    def assert_delivers(self, count, sizes):
-        nodes = self.lab.nodes()
-        loads = [self.lab.load(node, len(nodes), count, count * len(nodes), sizes, deadline=200) for node in nodes]
-        self.assertEqual(len(harness.orders(harness.finish(loads, 210))), 1)
-
-    def cut(self, seconds, *words):
-        self.assert_no_change(lambda: self.lab.lab(*words), seconds, self.traffic.wait_progress)
-        self.lab.lab("heal")
-
-    def stall_network(self):
-        token = self.base_token()
-        self.assert_no_change(lambda: timeline.stall(self.lab, int(780 * token)), 1.5 * token)
-
-    def stall_host(self, node):
-        token = self.base_token()
-        pause = ["python3", "-c", PAUSE, str(self.lab.pid(node)), str(0.75 * token)]
-        self.assert_no_change(lambda: self.lab.run(node, *pause), 0.75 * token)
-
-    def failover(self, victim, members=None):
-        """Silences `victim`. Returns that moment, and the seconds until the others have a quorate ring."""
-        others = [node for node in members or self.lab.nodes() if node != victim]
-        moment = timeline.silence(self.lab, victim)
-        return moment, timeline.quorate_ring(self.lab, others, moment, 3 * self.effective_token() + 10)
-
-    def assert_fast_failover(self, victim, members=None):
-        moment, seconds = self.failover(victim, members)
-        harness.record("failover", "%s, %d nodes, token %s" % (
-            self.lab.transport, len(self.lab.nodes()), self.lab.token or "default"), "%.2f s" % seconds)
-        # Totem's timers need the effective token and then 1.2 times that for consensus.
-        self.assertLess(seconds, min(self.base_token() + 2, 2 * self.effective_token()))
-        self.assertLess(timeline.last_to_say(self.lab, "quorum", [victim], moment, ["quorate", "no"]), seconds)
-
-    def assert_slow_failover(self, victim):
-        self.assertGreater(self.failover(victim)[1], self.effective_token())
-
-    def heal(self):
-        moment = timeline.filter_frames(self.lab, "flush chain bridge lab cut; flush chain bridge lab loss")
-        timeline.quorate_ring(self.lab, self.lab.nodes(), moment, 60)
-
-
-class Sample(FailoverTest):
+class Sample(failover_lab.FailoverTest):
     def test_a_cut_and_two_stalls_exclude_nobody_and_silence_does(self):
         """With the default timers and priority: other tests run beside it, and a stall leaves little margin."""
         self.begin(FIVE, secauth=True, token=None, realtime=True)
@@ -114,7 +29,7 @@ class Sample(FailoverTest):
 
 
 @long_only
-class SilentNode(FailoverTest):
+class SilentNode(failover_lab.FailoverTest):
     def first_and_last(self, size, **options):
         """The first node is the ring's representative, which holds an idle token."""
         self.begin([harness.OURS] * size, **options)
@@ -180,7 +95,7 @@ class SilentNode(FailoverTest):
 
 
 @long_only
-class CutPair(FailoverTest):
+class CutPair(failover_lab.FailoverTest):
     def both_ways_and_one_way(self, seconds, **options):
         """The token goes from 1 to 2, and from 3 to 4."""
         self.begin_with_traffic(**options)
@@ -229,7 +144,7 @@ class CutPair(FailoverTest):
 
 
 @long_only
-class Stalls(FailoverTest):
+class Stalls(failover_lab.FailoverTest):
     def each_stall(self):
         for node in (1, 3):
             self.stall_network()
@@ -258,7 +173,7 @@ class Stalls(FailoverTest):
 
 
 @long_only
-class LossyMember(FailoverTest):
+class LossyMember(failover_lab.FailoverTest):
     def test_light_loss_excludes_nobody(self):
         self.begin_with_traffic()
         self.cut(20, "loss", "5", "10")

@@ -5,9 +5,9 @@ import os
 import re
 import unittest
 
-import convergence_test
+import convergence_lab
 import harness
-from convergence_test import OTHER_TOKEN, version_of, with_version
+from convergence_lab import OTHER_TOKEN, version_of, with_version
 from harness import long_only, wait_for
 from machines import CONF, KEY
 
@@ -15,7 +15,7 @@ THREE_VOTES = "/nodeid: %d$/,/}/s/quorum_votes: 1/quorum_votes: 3/"
 WITHOUT = "/  node {/{N;/node[%s]/{N;N;N;N;d}}"
 
 
-class Cluster(convergence_test.Convergence):
+class Cluster(convergence_lab.Convergence):
     def explained(self, node, pattern):
         def explain():
             return " ".join(self.lab.attempt(node, "pvecm", "explain")[1].split("\nRecent changes")[0].split())

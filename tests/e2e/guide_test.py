@@ -11,12 +11,12 @@ import unittest
 import booted_machines
 import harness
 import machines
+from guide_steps import follow
 from harness import wait_for
 
 sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
 import shown  # noqa: E402
 
-RENAMED = {4: 2}  # the prompt node4 is that of machine 2
 # The files of the node that is renamed, and those that name it. NAME stands for its name.
 NAMED_FILES = {
     "nodes/NAME/qemu-server/200.conf": "scsi0: tank:vm-200-disk-0\n",
@@ -27,21 +27,6 @@ NAMED_FILES = {
     "ha/rules.cfg": "node-affinity: home\n\tnodes NAME:2,node1:1\n\tresources vm:200\n",
     "jobs.cfg": "vzdump: nightly\n\tnode NAME\n\tall 1\n",
 }
-
-
-def follow(test, lab, step):
-    """Runs a step. It must print what is shown, and succeed unless that is about a missing quorum."""
-    def run():
-        status, out, _ = lab.attempt(RENAMED.get(step.node, step.node), "bash", "-c", "exec 2>&1; " + step.command,
-                                     typed="y\n" if step.command.startswith("apt ") else "")
-        return status, re.sub(r"(?m)^bash: line \d+:", "bash:", out)
-
-    if step.command.startswith("cat "):  # a write waits for a busy node for 100 ms only
-        wait_for(repr(step), lambda: step.matches(run()[1]), 10)
-        return
-    status, printed = run()
-    test.assertTrue(step.matches(printed), "%s printed:\n%s" % (step, printed))
-    test.assertEqual(status != 0, bool(re.search("Permission denied|no quorum", step.output)), (step, printed))
 
 
 @harness.long_only

@@ -20,9 +20,10 @@ from collections.abc import Callable
 import changes
 import harness
 import health_lab
-import preflight_test
+import timeline
 from health_lab import is_kind, ongoing
 from machines import CONF, KEY, SHARED_CONF, TOOLS
+from scripts import DELAY
 
 
 @dataclasses.dataclass
@@ -93,12 +94,8 @@ def heal(t):
     return lambda: t.lab.lab("heal")
 
 
-def in_switch(t, *command):
-    return preflight_test.Preflight.in_switch(t, *command)
-
-
 def drop(t, frames):
-    subprocess.run(in_switch(t, "nft", "add rule bridge lab cut %s drop" % frames), check=True)
+    subprocess.run(timeline.in_switch(t.lab, "nft", "add rule bridge lab cut %s drop" % frames), check=True)
 
 
 def edit(t, node, script, version=2):
@@ -436,7 +433,7 @@ def encryption_is_off_on_one_node(t):
 
 
 def delay_network_1(t, seconds):
-    relay = subprocess.Popen(in_switch(t, "python3", "-c", preflight_test.DELAY.replace("0.010", seconds)),
+    relay = subprocess.Popen(timeline.in_switch(t.lab, "python3", "-c", DELAY.replace("0.010", seconds)),
                              stdout=subprocess.PIPE)
     t.lab.children.append(relay)
     relay.stdout.readline()

@@ -4,10 +4,11 @@
 import os
 import unittest
 
-import convergence_test
+import convergence_lab
 import harness
 import machines
 import pmxcfs_db
+from convergence_lab import with_version
 from harness import wait_for
 from machines import CONF, SHARED_CONF
 
@@ -30,7 +31,7 @@ signal.pause()
 """ % CONFIG_DB
 
 
-class Repair(convergence_test.Convergence):
+class Repair(convergence_lab.Convergence):
     def in_local_mode(self, node, script, signal="TERM"):
         self.lab.shell(node, "cfsd -l 2>>/var/log/corosync/cfsd.log")
         self.lab.wait_writable([node])
@@ -49,7 +50,7 @@ class Repair(convergence_test.Convergence):
     def new_addresses(self):
         """Stops a cluster and moves its machines. Returns the file for that, which is also in /run/new."""
         lab = self.start(3)
-        text = convergence_test.with_version(self.file(1), 2).replace("10.99.0.", "10.9.0.")
+        text = with_version(self.file(1), 2).replace("10.99.0.", "10.9.0.")
         self.stop_all()
         for node in lab.nodes():
             lab.shell(node, "set -- $(ip -o address show to 10.99.0.0/24); ip address del $4 dev $2;"
@@ -94,7 +95,7 @@ class Renumbering(Repair):
     @harness.long_only
     def test_a_survivor_gives_itself_votes_and_loses_power(self):
         lab = self.start(3)
-        text = convergence_test.with_version(self.file(1), 2).replace("votes: 1", "votes: 3", 1)
+        text = with_version(self.file(1), 2).replace("votes: 1", "votes: 3", 1)
         self.stop_all()
         lab.write(1, "/run/new", text)
         self.in_local_mode(1, "cp /run/new " + SHARED_CONF, "KILL")

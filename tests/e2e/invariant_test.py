@@ -3,7 +3,7 @@
 
 import unittest
 
-import cfsd_follow_quorum_test as proxmox
+import proxmox_lab
 from files import DATABASE
 
 SQL = "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript(sys.argv[2])"
@@ -11,7 +11,7 @@ OLD_PROMISE = """ATTACH '/run/old.db' AS old; DELETE FROM promise;
                  INSERT INTO promise SELECT * FROM old.promise ORDER BY id"""
 
 
-class BrokenInvariant(proxmox.ProxmoxTest):
+class BrokenInvariant(proxmox_lab.ProxmoxTest):
     def test_a_state_above_its_promise_is_reported_until_the_next_start(self):
         """The database is made to look as if a bug had left a promise out of its batch."""
         self.begin(1)

@@ -10,11 +10,12 @@ import unittest
 
 import harness
 import machines
-import proxmox_test
 from changes import killed_at
 from files import SLOW_SYNCS
 from harness import wait_for
 from machines import CONF, TOOLS
+from proxmox_stand_in import CERTIFICATE, stand_in
+from scripts import EXPECT
 
 sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
 import shown  # noqa: E402
@@ -278,15 +279,15 @@ class Troubles(KeepGuests):
 
     def test_under_proxmox_at_a_terminal(self):
         lab = self.prepare()
-        lab.write(2, TOOLS + "/pvecm.distrib", proxmox_test.stand_in(), "755")
+        lab.write(2, TOOLS + "/pvecm.distrib", stand_in(), "755")
         lab.write(2, TOOLS + "/systemctl", "#!/bin/sh\n", "755")
         self.put(2, {"ha/resources.cfg": "vm: 100\n"})
         lab.shell(2, "cp /bin/sleep /run/pve-ha-lrm; /run/pve-ha-lrm 300 &>/dev/null & echo $! >/run/lrm.pid")
         self.assertIn("* HA runs on this node", self.refused(*ADD))
         lab.shell(2, "kill $(cat /run/lrm.pid)")
         for answer, status, check in ("no", 255, self.assert_as_before), ("yes", 0, self.assert_joined):
-            result = lab.attempt(2, "python3", "-c", proxmox_test.EXPECT, '[["Join cluster \'lab\'?", "%s"]]' % answer,
-                                 "pvecm", *ADD, "-fingerprint", proxmox_test.CERTIFICATE)
+            result = lab.attempt(2, "python3", "-c", EXPECT, '[["Join cluster \'lab\'?", "%s"]]' % answer,
+                                 "pvecm", *ADD, "-fingerprint", CERTIFICATE)
             self.assertEqual(result[0], status, result)
             check()
         self.assertEqual(lab.shell(2, "cat /run/proxmox.log"), "updatecerts --force\n")

@@ -6,7 +6,7 @@ import time
 import unittest
 
 import harness
-import sleep_test
+import sleep_lab
 from changes import DISK
 from harness import wait_for
 from health_lab import PRINTED, SYSTEMCTL
@@ -17,7 +17,7 @@ PORT_DELAY = 4
 WAITS = "waits up to 30 s for another node"
 
 
-class KeeperTest(sleep_test.SleepTest):
+class KeeperTest(sleep_lab.SleepTest):
     def night(self):
         """node1 keeps the votes and has guest 100. node3 went to sleep before there was a keeper."""
         lab = self.start(3, transport="knet", token=1000, quorum="  files_follow_quorum: yes\n")

@@ -6,29 +6,11 @@ No node may leave the ring or lose quorum, and each goes on writing.
 
 import unittest
 
-import failover_test
-import files
+import failover_lab
 import harness
 import timeline
 from harness import long_only
-
-NODES = [1, 2, 3]
-
-# Replaces a file five times a second until /run/stop exists. Prints the longest time without a write.
-WRITER = """
-import os, sys, time
-last, longest = time.monotonic(), 0
-while not os.path.exists('/run/stop'):
-    try:
-        with open(sys.argv[1] + '.tmp', 'w') as file:
-            file.write('x' * 3000)
-        os.rename(sys.argv[1] + '.tmp', sys.argv[1])
-        longest, last = max(longest, time.monotonic() - last), time.monotonic()
-    except OSError:
-        pass
-    time.sleep(0.2)
-print(max(longest, time.monotonic() - last))
-"""
+from scripts import PAUSE
 
 SINK = "import socket; s = socket.create_server(('', 9000)); print(); c = s.accept()[0]\nwhile c.recv(1 << 20): pass"
 # Fills the queue for two minutes at most.
@@ -42,24 +24,7 @@ while time.monotonic() < end:
 """
 
 
-class Writers(failover_test.FailoverTest):
-    def setUp(self):
-        self.begin([harness.OURS] * 3, transport="knet", networks=2, secauth=True, token=None, realtime=True)
-        for node in NODES:
-            self.start(node)
-        self.wait_writable(NODES)
-        self.writers = [self.lab.popen(node, "python3", "-c", WRITER, "%s/from%d" % (files.MOUNT, node))
-                        for node in NODES]
-
-    def assert_gaps_below(self, seconds):
-        for node in NODES:
-            self.lab.run(node, "touch", "/run/stop")
-        longest = max(map(float, harness.finish(self.writers, 30)))
-        harness.record("knet links", self.id().split(".")[-1], "longest gap %.2f s" % longest)
-        self.assertLess(longest, seconds)
-
-
-class TwoLinks(Writers):
+class TwoLinks(failover_lab.Writers):
     def cut_link_0(self):
         self.lab.lab("network", "0", "partition", "1,2", "3")
 
@@ -106,7 +71,7 @@ class TwoLinks(Writers):
     @long_only
     def test_the_link_fails_soon_after_a_pause(self):
         for _ in range(5):
-            pause = ["python3", "-c", failover_test.PAUSE, str(self.lab.pid(3)), "2"]
+            pause = ["python3", "-c", PAUSE, str(self.lab.pid(3)), "2"]
             self.assert_no_change(lambda: self.lab.run(3, *pause), 3)
             self.assert_no_change(self.cut_link_0, 6)
             self.lab.lab("heal")

@@ -6,17 +6,19 @@ import signal
 import time
 import unittest
 
-import failover_test
+import failover_lab
 import files
 import harness
 import timeline
+from failover_lab import FIVE
 from harness import long_only
+from scripts import PAUSE
 
 THREE = [harness.OURS] * 3
 KNET = {"transport": "knet", "secauth": True}
 
 
-class LeaseTest(failover_test.FailoverTest):
+class LeaseTest(failover_lab.FailoverTest):
     def begin_with_files(self, **options):
         """With the default timers, whose margin of 300 ms also covers the delays of quorum_watch."""
         self.begin(THREE, token=None, realtime=True, **options)
@@ -94,7 +96,7 @@ class LeaseTest(failover_test.FailoverTest):
         return self.assert_one_side()
 
     def pause(self, node, seconds):
-        pause = ["python3", "-c", failover_test.PAUSE, str(self.lab.pid(node)), str(seconds)]
+        pause = ["python3", "-c", PAUSE, str(self.lab.pid(node)), str(seconds)]
         self.assert_no_change(lambda: self.lab.run(node, *pause), 1.5)
 
 
@@ -137,7 +139,7 @@ class Full(LeaseTest):
         self.heavy_loss(3, token=None, **KNET)
 
     def test_a_node_that_holds_its_grants_through_a_relay(self):
-        self.begin(failover_test.FIVE, token=None, realtime=True)
+        self.begin(FIVE, token=None, realtime=True)
         self.assert_no_change(lambda: self.lab.lab("partition", "5", "2,3,4"), 3 * self.base_token())
         self.assert_fast_failover(5)
         self.assert_one_side()

@@ -6,9 +6,10 @@ import json
 import re
 import unittest
 
-import failover_test
+import failover_lab
 import harness
 import timeline
+from failover_lab import FIVE
 from harness import long_only
 
 THREE = [harness.OURS] * 3
@@ -24,7 +25,7 @@ signal.pause()
 """
 
 
-class PatienceTest(failover_test.FailoverTest):
+class PatienceTest(failover_lab.FailoverTest):
     def explain(self, node, *words):
         return self.lab.run(node, harness.client("totemctl"), "explain", *words, check=False)
 
@@ -136,7 +137,7 @@ class Writes(PatienceTest):
         self.write(2, "file", "after the stall")
 
     def test_they_go_on_while_a_node_starts_and_another_is_off(self):
-        self.begin(failover_test.FIVE, token=20000)
+        self.begin(FIVE, token=20000)
         self.start_files()
         for node in (4, 5):
             self.lab.stop(node)

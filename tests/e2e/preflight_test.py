@@ -2,55 +2,29 @@
 """pvecm preflight on three machines. ssh uses network 0, and the faults are on network 1."""
 
 import json
-import os
 import subprocess
 import unittest
 
 import harness
 import machines
+import timeline
+from scripts import DELAY
 
 PEERS = ("10.99.0.2", "10.99.0.3")
 SECOND = "10.99.1.0/24"
-
-# In the switch: passes the UDP of machine 3 to the others 10 ms late. Not every kernel has netem.
-DELAY = """
-import collections, contextlib, os, select, socket, time
-with contextlib.suppress(PermissionError):  # on a busy machine it would be so late that probes count as lost
-    os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
-def port(name, protocol):
-    raw = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(protocol))
-    raw.setsockopt(socket.SOL_SOCKET, 33, 1 << 24)  # SO_RCVBUFFORCE
-    raw.bind((name, protocol))
-    return raw
-source, targets = port('net1port3', 3), [port('net1port1', 0), port('net1port2', 0)]
-queue = collections.deque()
-print('ready', flush=True)
-while True:
-    if select.select([source], [], [], max(0, queue[0][0] - time.monotonic()) if queue else None)[0]:
-        frame, where = source.recvfrom(2000)
-        if where[2] != socket.PACKET_OUTGOING and frame[12:14] == b'\\x08\\x00' and frame[23] == 17:
-            queue.append((time.monotonic() + 0.010, frame[:40] + bytes(2) + frame[42:]))  # without the checksum
-    while queue and queue[0][0] <= time.monotonic():
-        frame = queue.popleft()[1]
-        for target in targets:
-            target.send(frame)
-"""
 
 
 class Preflight(machines.MachinesTest):
     def setUp(self):
         self.lab = self.machines(3, networks=2)
 
-    def in_switch(self, *command):
-        with open(os.path.join(self.lab.state, "switch.pid")) as file:
-            return ["nsenter", "-t", file.read().strip(), "-n", *command]
-
     def drop(self, frames):
-        subprocess.run(self.in_switch("nft", "add rule bridge lab cut %s drop" % frames), check=True)
+        subprocess.run(timeline.in_switch(self.lab, "nft", "add rule bridge lab cut %s drop" % frames), check=True)
 
     def delay(self):
         self.drop("iifname net1port3 meta l4proto udp")
-        child = subprocess.Popen(self.in_switch("python3", "-c", DELAY), stdout=subprocess.PIPE, text=True)
+        child = subprocess.Popen(timeline.in_switch(self.lab, "python3", "-c", DELAY), stdout=subprocess.PIPE,
+                                 text=True)
         self.lab.children.append(child)
         self.assertEqual(child.stdout.readline(), "ready\n")
 

@@ -10,6 +10,7 @@ import unittest
 
 import harness
 from harness import wait_for
+from scripts import NOTIFIED
 
 TOTEMD = os.path.join(harness.BIN, "totemd")
 CONF = "/etc/corosync/corosync.conf"
@@ -26,16 +27,6 @@ else:
     s.listen()
 print(os.getpid(), flush=True)
 time.sleep(1000)
-"""
-
-# Listens as systemd does; prints each notification.
-NOTIFIED = """
-import socket
-s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-s.bind('/run/notify')
-print('listening', flush=True)
-while True:
-    print(s.recv(4096).decode().strip(), flush=True)
 """
 
 

@@ -5,7 +5,6 @@ proxmox-pvecm stands in for Proxmox's own program.
 """
 
 import json
-import os
 import sys
 import unittest
 
@@ -15,9 +14,9 @@ import machines
 import proxmox_packages
 from harness import long_only, wait_for
 from machines import TOOLS
+from proxmox_stand_in import CERTIFICATE, stand_in
+from scripts import EXPECT
 
-STAND_IN = os.path.join(harness.SOURCE, "tests", "e2e", "proxmox-pvecm")
-CERTIFICATE = ":".join(["AB"] * 32)
 PASSWORD = ("Please enter superuser (root) password for 'node1':", "made up")
 PVEPROXY = """[Service]
 ExecStartPre=-/usr/bin/pvecm updatecerts --silent
@@ -25,33 +24,6 @@ ExecStartPre=cp /etc/pve/local/pve-ssl.pem /run/%N.pem
 ExecStart=sleep infinity
 ExecReload=cp /etc/pve/local/pve-ssl.pem /run/%N.pem
 """
-
-# As an expect script: runs a command at a terminal, and waits for each text in turn before it types the answer.
-EXPECT = r"""
-import json, os, pty, sys
-steps = json.loads(sys.argv[1])
-pid, terminal = pty.fork()
-if pid == 0:
-    os.execvp(sys.argv[2], sys.argv[2:])
-unread = ""
-try:
-    while text := os.read(terminal, 4096).decode():
-        print(text, end="", flush=True)
-        unread += text
-        while steps and steps[0][0] in unread:
-            wanted, answer = steps.pop(0)
-            unread = unread.split(wanted, 1)[1]
-            os.write(terminal, answer.encode() + b"\n")
-except OSError:  # the terminal is closed
-    pass
-status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-sys.exit("never shown: %s" % steps if steps else status if status >= 0 else 128 - status)
-"""
-
-
-def stand_in():
-    with open(STAND_IN) as script:
-        return script.read()
 
 
 class ProxmoxNodes(machines.MachinesTest):

@@ -6,12 +6,16 @@ These machines have no systemd, so services are started by hand. guide_test.py f
 import os
 import re
 import subprocess
+import sys
 import unittest
 
 import harness
 import machines
-from guide_test import follow, shown
+from guide_steps import follow
 from harness import wait_for
+
+sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
+import shown  # noqa: E402
 
 
 class Readme(machines.MachinesTest):

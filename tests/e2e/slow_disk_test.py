@@ -2,115 +2,22 @@
 """With files_follow_quorum, a slow disk stops no write, and no end of cfsd loses one."""
 
 import contextlib
-import os
 import re
 import unittest
 
-import cfsd_follow_quorum_test as proxmox
 import harness
-from files import CFSD, DATABASE, MOUNT, SLOW_SYNCS
+import proxmox_lab
+import slow_disk_lab
+from admin_lab import STATE
+from files import DATABASE, MOUNT
 from harness import wait_for
+from proxmox_lab import GUEST, OPTION
+from slow_disk_lab import BACKLOG, FOR_EVER
 
-BACKLOG, STATE, HOST_CONF = "/run/cfsd.backlog", os.path.dirname(DATABASE), "/etc/corosync/corosync.conf"
-LOAD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "proxmox_load.py")
-FOR_EVER = 1000000
 ALL = [1, 2, 3]
 
 
-class SlowDiskTest(proxmox.ProxmoxTest):
-    """Both daemons of each node have syncs that can be slowed."""
-
-    def cluster(self, daemons, **options):
-        lab = super().cluster(daemons, token=None, **options)
-        lab.node_env = {node: SLOW_SYNCS for node in lab.nodes()}
-        return lab
-
-    def start(self, node, *words, **options):
-        super().start(node, *words, env=SLOW_SYNCS, **options)
-
-    def syncs_take(self, ms, *nodes):
-        for node in nodes:
-            self.shell(node, "echo %d >/run/sync_ms.new; mv /run/sync_ms.new /run/sync_ms" % ms)
-
-    def has_backlog(self, node):
-        return "cfsd.backlog" in self.shell(node, "ls /run").split()
-
-    def end_stall(self, *nodes):
-        self.syncs_take(0, *nodes)
-        wait_for("the disks", lambda: not any(map(self.has_backlog, nodes)), 30)
-
-    def cut_power(self, *nodes):
-        self.power_off(*nodes)
-        for node in nodes:
-            self.shell(node, "rm -f /run/sync_ms " + BACKLOG)
-
-    def cfsd(self, node, *words):
-        return self.lab.run(node, "sh", "-c", '"$@"; echo status $?', "sh", CFSD, *words)
-
-    def run_load(self, *roles):
-        for node in self.lab.nodes():
-            self.lab.lab("start", str(node), "load%d" % node, "python3", LOAD, "agent", "counter", *roles,
-                         *["manager"] * (node == 1))
-        self.writes_go_on(self.lab.nodes())
-
-    def steps(self, node, role):
-        return [(float(at), result)
-                for at, result in re.findall(r"(\S+) %s (\S+)\n" % role, self.lab.log_of("load%d" % node))]
-
-    def written(self, node):
-        return {result for _, result in self.steps(node, "counter") if result.isdigit()}
-
-    def writes_go_on(self, nodes, seconds=0):
-        """Until each of the nodes has written three more files, and for `seconds` at least."""
-        before, end = {node: len(self.written(node)) for node in nodes}, harness.now() + seconds
-        wait_for("writes", lambda: harness.now() >= end and all(len(self.written(n)) >= before[n] + 3 for n in nodes),
-                 seconds + 30)
-
-    def renewals(self, node, role):
-        return [at for at, result in self.steps(node, role) if result == "ok"]
-
-    def longest_gap(self, nodes, since=0):
-        """Between two renewals by the manager, or by the agent of one of the nodes."""
-        gaps = []
-        for node, role in [(node, "agent") for node in nodes] + [(1, "manager")]:
-            times = self.renewals(node, role) + [harness.now()]
-            gaps.append(max(later - at for at, later in zip(times, times[1:]) if later > since))
-        return max(gaps)
-
-    def assert_gaps(self, nodes, limit):
-        gap = self.longest_gap(nodes)
-        harness.record("slow disk", self._testMethodName[5:], "longest gap %.1f s" % gap)
-        self.assertLess(gap, limit)
-
-    def assert_no_failure(self, role):
-        self.assertEqual({result for node in self.lab.nodes() for _, result in self.steps(node, role)}, {"ok"})
-
-    def assert_all_writes_stay(self):
-        nodes = self.lab.nodes()
-        self.wait_regular(nodes)
-        for writer in nodes:
-            written = self.written(writer)
-            self.spread(writer, *nodes)
-            for node in nodes:
-                found = self.shell(node, "find %s/nodes/node%d/count -type f ! -name '*.*' -ignore_readdir_race "
-                                   "-exec cat {} +" % (MOUNT, writer))
-                self.assertEqual(written - set(found.split()), set())
-
-    def rides_out(self, ms, nodes, seconds=70):
-        self.syncs_take(ms, *nodes)
-        self.writes_go_on(self.lab.nodes(), seconds)
-        self.end_stall(*nodes)
-        self.assert_gaps(self.lab.nodes(), 15)
-        self.assert_no_failure("scheduler")
-        self.assert_all_writes_stay()
-
-    def move_state_to(self, node, mount):
-        self.stop(node)
-        self.shell(node, "cp -a %s /run/state; %s %s; cp -a /run/state/. %s" % (STATE, mount, STATE, STATE))
-        self.start(node)
-
-
-class Stall(SlowDiskTest):
+class Stall(slow_disk_lab.SlowDiskTest):
     def test_no_end_of_cfsd_loses_a_write(self):
         self.begin(3)
         self.run_load()
@@ -177,7 +84,7 @@ class Stall(SlowDiskTest):
     def stop_with_backlog(self):
         self.syncs_take(FOR_EVER, 1)
         self.write(1, "first", "x")
-        self.write(1, proxmox.GUEST, "late")
+        self.write(1, GUEST, "late")
         self.stop(1)
         self.syncs_take(0, 1)
         self.assertTrue(self.has_backlog(1))
@@ -188,7 +95,7 @@ class Stall(SlowDiskTest):
         self.assertEqual(self.cfsd(1, "--store-backlog"), "status 0\n")
         self.cut_power(1)
         self.boot(1)
-        self.assertEqual(self.read(1, proxmox.GUEST), "late")
+        self.assertEqual(self.read(1, GUEST), "late")
 
     def test_a_config_db_that_is_put_back_after_a_stop_with_a_backlog_is_imported(self):
         def exported(node):
@@ -201,7 +108,7 @@ class Stall(SlowDiskTest):
             wait_for("its record", lambda: re.search("digest=.", self.shell(node, "cat %s/*-takeover" % STATE)), 30)
             self.shell(node, "cp -p %s/config.db /run/nightly" % STATE)
         self.syncs_take(FOR_EVER, *ALL)
-        self.shell(1, "cd %s; rm %s; echo written-late >late" % (MOUNT, proxmox.GUEST))
+        self.shell(1, "cd %s; rm %s; echo written-late >late" % (MOUNT, GUEST))
         self.spread(1, 2, 3)
         for node in ALL:
             self.stop(node)
@@ -212,7 +119,7 @@ class Stall(SlowDiskTest):
             self.start(node)
         self.wait_regular(ALL)
         for node in ALL:
-            self.assertEqual(self.read(node, proxmox.GUEST), "memory: 512")
+            self.assertEqual(self.read(node, GUEST), "memory: 512")
             self.assertIn("imported %s/config.db" % STATE, self.log(node))
             self.shell(node, "grep -q written-late %s/backup/cfs.db.replaced.*" % STATE)
 
@@ -228,8 +135,8 @@ class Stall(SlowDiskTest):
         self.shell(1, "rm %s*; cp /run/old %s" % (DATABASE, DATABASE))
         self.start(1)
         self.wait_writable([1])
-        self.assertEqual(self.read(1, proxmox.GUEST), "memory: 512")
-        self.assertEqual(self.saved_files(1)[proxmox.GUEST], "late")
+        self.assertEqual(self.read(1, GUEST), "memory: 512")
+        self.assertEqual(self.saved_files(1)[GUEST], "late")
         self.assertIn("backlog_unused", self.problems(1))
 
     def test_a_lost_backlog_comes_back_from_the_node_that_ran_on(self):
@@ -248,7 +155,7 @@ class Stall(SlowDiskTest):
         self.assertEqual(self.saved_files(1), {"meanwhile": "x"})
 
 
-class Settings(SlowDiskTest):
+class Settings(slow_disk_lab.SlowDiskTest):
     def assert_writes_wait(self):
         self.syncs_take(FOR_EVER, *self.lab.nodes())
         writer = self.lab.popen(1, "mkdir", MOUNT + "/waits")
@@ -258,7 +165,7 @@ class Settings(SlowDiskTest):
         self.assertEqual(writer.wait(20), 0)
 
     def test_a_long_wait(self):
-        self.begin(1, proxmox.OPTION + "files_disk_wait: 86400000")
+        self.begin(1, OPTION + "files_disk_wait: 86400000")
         self.assert_writes_wait()
 
     def test_without_files_follow_quorum(self):
@@ -266,7 +173,7 @@ class Settings(SlowDiskTest):
         self.assert_writes_wait()
 
     def test_a_stop_stores_what_no_write_waited_for(self):
-        self.begin(1, proxmox.OPTION + "files_disk_wait: 0")
+        self.begin(1, OPTION + "files_disk_wait: 0")
         self.work(1)
         self.stop(1)
         self.cut_power(1)
@@ -284,7 +191,7 @@ class Settings(SlowDiskTest):
 
 
 @harness.long_only
-class Watchdog(SlowDiskTest):
+class Watchdog(slow_disk_lab.SlowDiskTest):
     def setUp(self):
         self.begin(3)
 
@@ -352,7 +259,7 @@ class Watchdog(SlowDiskTest):
 
 
 @harness.long_only
-class TwoNodes(SlowDiskTest, proxmox.DeviceTest):
+class TwoNodes(slow_disk_lab.SlowDiskTest, proxmox_lab.DeviceTest):
     def test_one_slow_disk_of_two(self):
         self.begin_with_device()
         self.run_load("scheduler")

@@ -13,8 +13,9 @@ import time
 import unittest
 
 import harness
-import slow_disk_test as disks
+import slow_disk_lab
 from files import MOUNT
+from slow_disk_lab import FOR_EVER
 
 NODES = [1, 2, 3, 4, 5]
 SAFE_GAP = 45  # HA's watchdog fires after 60 s
@@ -30,7 +31,7 @@ echo both /run $(du -skx /run | cut -f1)
 echo both state $(du -skc /var/lib/pve-cluster /var/lib/corosync | tail -1 | cut -f1)"""
 
 
-class Soak(disks.SlowDiskTest):
+class Soak(slow_disk_lab.SlowDiskTest):
     def start(self, node):
         """The history reaches its limit early in the run."""
         super().start(node, "--history-mib", "1")
@@ -86,7 +87,7 @@ class Soak(disks.SlowDiskTest):
         kinds = [self.cut_off, self.one_way_cut, self.loss, self.dead_link, self.cfsd_ends, self.totemd_ends,
                  self.freeze, self.power_cut, self.power_cut]
         sick = {node: draw.choice(kinds) for node in draw.sample(NODES[1:], draw.randint(1, 2))}
-        slow, ms = draw.sample(NODES, draw.randint(0, 5)), draw.choice([100, 3000, disks.FOR_EVER])
+        slow, ms = draw.sample(NODES, draw.randint(0, 5)), draw.choice([100, 3000, FOR_EVER])
         times, seconds = draw.choice([(1, 15), (1, 70), (4, 2), (4, 6)])
         print("%d times %d s of %s; syncs of %d ms on %s" % (
             times, seconds, {node: kind.__name__ for node, kind in sick.items()}, ms, slow), flush=True)

@@ -4,16 +4,16 @@
 import time
 import unittest
 
-import failover_test
+import failover_lab
 import harness
-import knet_links_test
+from scripts import PAUSE
 
 
 @harness.long_only
-class UnsteadyNode(knet_links_test.Writers):
+class UnsteadyNode(failover_lab.Writers):
     def test_its_host_freezes_for_half_of_the_time(self):
         for _ in range(40):
-            self.lab.run(3, "python3", "-c", failover_test.PAUSE, str(self.lab.pid(3)), "1.5")
+            self.lab.run(3, "python3", "-c", PAUSE, str(self.lab.pid(3)), "1.5")
             time.sleep(1.5)
         self.assert_gaps_below(30)
 

@@ -8,7 +8,8 @@ import unittest
 
 import files
 import harness
-import slow_disk_test as disks
+import slow_disk_lab
+from slow_disk_lab import FOR_EVER
 from traffic import READER, WRITER
 
 NODES = (1, 2, 3)
@@ -215,7 +216,7 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
 
 
 @harness.long_only  # it builds the release first
-class UnderProxmoxLoad(disks.SlowDiskTest):
+class UnderProxmoxLoad(slow_disk_lab.SlowDiskTest):
     """From release a1b94d6 and back. The programs of all nodes go on writing, also of the one that restarts."""
 
     RELEASE = "a1b94d6"
@@ -264,7 +265,7 @@ class UnderProxmoxLoad(disks.SlowDiskTest):
 
     def test_four_nodes_with_backlogs(self):
         """Each cfsd starts from the backlog that the other release has left."""
-        self.there_and_back(4, disks.FOR_EVER)
+        self.there_and_back(4, FOR_EVER)
 
 
 class UnderProxmoxLoadFrom905b27dc(UnderProxmoxLoad):

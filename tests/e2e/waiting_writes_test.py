@@ -5,7 +5,7 @@ import json
 import time
 import unittest
 
-import failover_test
+import failover_lab
 import files
 import harness
 import machines
@@ -48,7 +48,7 @@ class Writing:
         return max(gaps)
 
 
-class Troubles(Writing, failover_test.FailoverTest):
+class Troubles(Writing, failover_lab.FailoverTest):
     def begin_writing(self, daemons, **options):
         self.begin(daemons, token=None, realtime=True, **options)
         self.addCleanup(self.show_cfsd_logs, self.lab)

@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""totemd and Debian's corosync on kronosnet: changing a cluster node by node, mixed rings, tools and reloads.
-
-QUORATE_STORM=S: the seconds of faults on each ring. QUORATE_SEED=N: the faults of an earlier run.
-"""
+"""totemd and Debian's corosync on kronosnet: changing a cluster node by node, mixed rings, tools and reloads."""
 
 import os
 import re
@@ -11,17 +8,14 @@ import sys
 import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
+import cmap_keys  # noqa: E402
 import harness  # noqa: E402
-import libraries_test  # noqa: E402
-import map_test  # noqa: E402
-import mixed_ring_test  # noqa: E402
+import knet_lab  # noqa: E402
 import storm  # noqa: E402
-import storm_test  # noqa: E402
 from harness import OURS, PEERS, wait_for  # noqa: E402
+from knet_lab import CONF, SHAPES  # noqa: E402
 
-CONF = "/etc/corosync/corosync.conf"
 KEY = "/etc/corosync/authkey"
-SHAPES = [(OURS, PEERS, PEERS), (PEERS, OURS, OURS)]
 PORT_KEY = r"runtime\.config\.totem\.interface\.\d\.mcastport"  # corosync has it from 3.1.10 on
 # No transport line, and options of corosync 2 only. corosync 3 runs it on knet.
 PROXMOX_5 = """totem {
@@ -43,38 +37,8 @@ PROXMOX_5 = """totem {
 """
 
 
-class OnKnet(harness.LabTest):
-    """Every cluster of the test is on encrypted knet with two links, whatever transport it asks for."""
-
-    networks = 2
-
-    def cluster(self, daemons, **options):
-        return super().cluster(daemons, **{"secauth": True, "networks": self.networks, **options, "transport": "knet"})
-
-    def started(self, daemons, **options):
-        cluster = self.cluster(daemons, **options)
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 30)
-        return cluster
-
-    def assert_delivers(self, cluster, count=50):
-        nodes = cluster.nodes()
-        loads = [cluster.load(n, len(nodes), count, count * len(nodes), sizes=(1, 100000)) for n in nodes]
-        self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
-
-    def wait_links(self, cluster, node, *statuses):
-        """Until `corosync-cfgtool -sb` shows these, one for each link."""
-        wait_for("the links of node %d to be %s" % (node, statuses), lambda: tuple(re.findall(
-            r"status\t= (\S+)", cluster.tool(node, "corosync-cfgtool", "-s", "-b"))) == statuses, 20)
-
-    def reload(self, cluster, asker=1):
-        for node in cluster.nodes():
-            cluster.write(node, CONF, cluster.conf())
-        cluster.tool(asker, "corosync-cfgtool", "-R", check=True)
-
-
 @harness.long_only
-class NodeByNode(OnKnet):
+class NodeByNode(knet_lab.OnKnet):
     totem_section = None  # in place of the lab's
 
     def cluster(self, daemons, **options):
@@ -119,7 +83,7 @@ class NodeByNode(OnKnet):
         self.assertIn("assuming 'transport: knet' because the state directory shows", cluster.log(1))
 
 
-class Operation(OnKnet):
+class Operation(knet_lab.OnKnet):
     def same_tools(self, ours, theirs, lines):
         """On node 1 of two clusters with the same file."""
         def printed(cluster):
@@ -133,13 +97,13 @@ class Operation(OnKnet):
 
     def same_keys(self, ours, theirs):
         volatile = r"stats\.(?!knet\.node\d+\.link\d\.(enabled|connected|mtu))|runtime\.services\..*x$|.*join_count"
-        absent = "|".join([keys for _, keys in map_test.ABSENT] +
+        absent = "|".join([keys for _, keys in cmap_keys.ABSENT] +
                           [r"runtime\.seal\.key_ids", r"stats\.schedmiss", r"stats\.path\.", PORT_KEY])
 
         def keys(cluster):
             both = cluster.tool(1, "corosync-cmapctl") + cluster.tool(1, "corosync-cmapctl", "-m", "stats")
             return {key: (kind, None if re.match(volatile, key) else value)
-                    for key, (kind, value) in map_test.parse(both).items() if not re.match(absent, key)}
+                    for key, (kind, value) in cmap_keys.parse(both).items() if not re.match(absent, key)}
         self.assertEqual(set(keys(ours).items()), set(keys(theirs).items()))
 
     def test_a_mixed_ring_delivers_and_survives_a_link(self):
@@ -147,7 +111,7 @@ class Operation(OnKnet):
         cluster.wait_log(1, "[KNET  ] host: host: 2 (passive) best link: 1 (pri: 5)")
         self.wait_links(cluster, 1, "n3", "n3")
         self.assert_delivers(cluster)
-        stats = map_test.parse(cluster.tool(1, "corosync-cmapctl", "-m", "stats", "stats.knet."))
+        stats = cmap_keys.parse(cluster.tool(1, "corosync-cmapctl", "-m", "stats", "stats.knet."))
         self.assertGreater(int(stats["stats.knet.handle.tx_crypt_packets"][1]), 100)
         self.assertGreater(int(stats["stats.knet.node2.link1.tx_data_bytes"][1]), 100000)
         cluster.lab("network", "1", "blackout")
@@ -335,7 +299,7 @@ class Operation(OnKnet):
 
 
 @harness.long_only
-class BesideLibknet(OnKnet):
+class BesideLibknet(knet_lab.OnKnet):
     """Messages of up to 1 MB, whose content and order each member checks."""
 
     def use_peer(self, cluster):
@@ -396,39 +360,6 @@ class BesideDebian13(BesideLibknet):
                     "ln -s $0/ld-linux-x86-64.so.2 /run/corosync", libraries)
         cluster.peer_command = ["/run/corosync", "--library-path", libraries, root + "/usr/sbin/corosync"]
         self.assertIn("3.1.9", cluster.run(2, *cluster.peer_command, "-v"))
-
-
-# ---- the tests of udp and udpu, on knet ------------------------------------------------------------------------
-
-
-@harness.long_only
-class MixedRing(OnKnet, mixed_ring_test.MixedRing):
-    def each_ring(self, rings):
-        return super().each_ring([("knet", shape) for shape in SHAPES])
-
-
-@harness.long_only
-class Libraries(OnKnet, libraries_test.Libraries):
-    pass
-
-
-@harness.long_only
-class Changes(OnKnet, map_test.Changes):
-    networks = 1  # corosync-notifyd names a node by its last address
-
-
-@harness.long_only
-class Storm(OnKnet):
-    one_ring = storm_test.StormTest.one_ring
-
-    def test_one_totemd(self):
-        self.one_ring([OURS, PEERS, PEERS], "knet", harness.seed(), self.seconds())
-
-    def test_two_totemd(self):
-        self.one_ring([OURS, OURS, PEERS], "knet", harness.seed(), self.seconds())
-
-    def seconds(self):
-        return float(os.environ.get("QUORATE_STORM", "300"))
 
 
 if __name__ == "__main__":

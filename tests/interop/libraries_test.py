@@ -7,6 +7,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
+import knet_lab  # noqa: E402
 from harness import wait_for  # noqa: E402
 
 CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "clients.py")
@@ -69,6 +70,11 @@ class Libraries(harness.LabTest):
                 told.append("expected 7 " + expected)
                 for node in cluster.nodes():
                     self.wait_told(cluster, node, told)
+
+
+@harness.long_only
+class LibrariesOnKnet(knet_lab.OnKnet, Libraries):
+    pass
 
 
 if __name__ == "__main__":

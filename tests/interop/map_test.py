@@ -10,16 +10,13 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
+import knet_lab  # noqa: E402
+from cmap_keys import ABSENT, parse  # noqa: E402
 from harness import wait_for  # noqa: E402
 
 CONF = "/etc/corosync/corosync.conf"
 OURS, THEIRS = 1, 2  # nodes of each ring here
 
-# What corosync has and totemd has not, and why.
-ABSENT = [
-    ("its load test and its watchdog are services that totemd lacks",
-     r"internal_configuration\.service\.[47]\.|runtime\.services\.(pload|wd)\.|resources\.watchdog_timeout$"),
-]
 # What totemd keeps and corosync loses when it reads its configuration again.
 LOST = r"totem\.interface\.0\.(bindnetaddr|mcastaddr)$"
 # What differs between two members of one ring.
@@ -36,12 +33,6 @@ CONFIGURATIONS = [
     dict(quorum="last_man_standing: 1\nlast_man_standing_window: 5000\nwait_for_all: 1\n"
                 "expected_votes_tracking: 1"),
 ]
-
-
-def parse(text):
-    """{key: (type, value)} of what corosync-cmapctl prints; of a connection only the service is kept."""
-    text = re.sub(r"^(stats\.ipcs\.service\d+)\.\d+\.0x\w+", r"\1", text, flags=re.M)
-    return {key: (kind, value) for key, kind, value in re.findall(r"^(\S+) \((\w+)\) = (.*)$", text, re.M)}
 
 
 class Maps(harness.LabTest):
@@ -222,6 +213,11 @@ class Changes(Maps):
             heard.append(sorted(re.sub(r"0x\w+\.\d+", "client", line) for line in lines))
         self.assertEqual(*heard)
         self.assertIn("client.corosync-cpgtoo is now disconnected from corosync", heard[0])
+
+
+@harness.long_only
+class ChangesOnKnet(knet_lab.OnKnet, Changes):
+    networks = 1  # corosync-notifyd names a node by its last address
 
 
 if __name__ == "__main__":

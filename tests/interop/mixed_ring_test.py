@@ -11,6 +11,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
+import knet_lab  # noqa: E402
 
 SHAPES = [(harness.OURS, harness.PEERS), (harness.PEERS, harness.OURS),
           (harness.OURS, harness.OURS, harness.PEERS), (harness.PEERS, harness.PEERS, harness.OURS)]
@@ -170,6 +171,12 @@ class MixedRing(harness.LabTest):
         cluster.start(2)
         cluster.wait_members((1, 2), 10, quorate=False)
         cluster.wait_log(2, "5 votes were expected once")
+
+
+@harness.long_only
+class MixedRingOnKnet(knet_lab.OnKnet, MixedRing):
+    def each_ring(self, rings):
+        return super().each_ring([("knet", shape) for shape in knet_lab.SHAPES])
 
 
 if __name__ == "__main__":

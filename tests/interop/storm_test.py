@@ -12,6 +12,7 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
+import knet_lab  # noqa: E402
 import storm  # noqa: E402
 
 # (ours, peers, transport) of each ring: two in a moment, or all shapes in an hour, three times each,
@@ -73,6 +74,20 @@ class StormTest(harness.LabTest):
                 rounds, weather.messages, weather.frames, max(weather.slow_returns), weather.crashes,
                 weather.gaps))
         weather.lab.close()
+
+
+@harness.long_only
+class StormOnKnet(knet_lab.OnKnet):
+    one_ring = StormTest.one_ring
+
+    def test_one_totemd(self):
+        self.one_ring([harness.OURS, harness.PEERS, harness.PEERS], "knet", harness.seed(), self.seconds())
+
+    def test_two_totemd(self):
+        self.one_ring([harness.OURS, harness.OURS, harness.PEERS], "knet", harness.seed(), self.seconds())
+
+    def seconds(self):
+        return float(os.environ.get("QUORATE_STORM", "300"))
 
 
 if __name__ == "__main__":

@@ -1,0 +1,107 @@
+"""A cluster as under Proxmox VE, with the load of its services and with disks that can be slowed."""
+
+import os
+import re
+
+import harness
+import proxmox_lab
+from admin_lab import STATE
+from files import CFSD, MOUNT, SLOW_SYNCS
+from harness import wait_for
+
+BACKLOG = "/run/cfsd.backlog"
+LOAD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "proxmox_load.py")
+FOR_EVER = 1000000
+
+
+class SlowDiskTest(proxmox_lab.ProxmoxTest):
+    """Both daemons of each node have syncs that can be slowed."""
+
+    def cluster(self, daemons, **options):
+        lab = super().cluster(daemons, token=None, **options)
+        lab.node_env = {node: SLOW_SYNCS for node in lab.nodes()}
+        return lab
+
+    def start(self, node, *words, **options):
+        super().start(node, *words, env=SLOW_SYNCS, **options)
+
+    def syncs_take(self, ms, *nodes):
+        for node in nodes:
+            self.shell(node, "echo %d >/run/sync_ms.new; mv /run/sync_ms.new /run/sync_ms" % ms)
+
+    def has_backlog(self, node):
+        return "cfsd.backlog" in self.shell(node, "ls /run").split()
+
+    def end_stall(self, *nodes):
+        self.syncs_take(0, *nodes)
+        wait_for("the disks", lambda: not any(map(self.has_backlog, nodes)), 30)
+
+    def cut_power(self, *nodes):
+        self.power_off(*nodes)
+        for node in nodes:
+            self.shell(node, "rm -f /run/sync_ms " + BACKLOG)
+
+    def cfsd(self, node, *words):
+        return self.lab.run(node, "sh", "-c", '"$@"; echo status $?', "sh", CFSD, *words)
+
+    def run_load(self, *roles):
+        for node in self.lab.nodes():
+            self.lab.lab("start", str(node), "load%d" % node, "python3", LOAD, "agent", "counter", *roles,
+                         *["manager"] * (node == 1))
+        self.writes_go_on(self.lab.nodes())
+
+    def steps(self, node, role):
+        return [(float(at), result)
+                for at, result in re.findall(r"(\S+) %s (\S+)\n" % role, self.lab.log_of("load%d" % node))]
+
+    def written(self, node):
+        return {result for _, result in self.steps(node, "counter") if result.isdigit()}
+
+    def writes_go_on(self, nodes, seconds=0):
+        """Until each of the nodes has written three more files, and for `seconds` at least."""
+        before, end = {node: len(self.written(node)) for node in nodes}, harness.now() + seconds
+        wait_for("writes", lambda: harness.now() >= end and all(len(self.written(n)) >= before[n] + 3 for n in nodes),
+                 seconds + 30)
+
+    def renewals(self, node, role):
+        return [at for at, result in self.steps(node, role) if result == "ok"]
+
+    def longest_gap(self, nodes, since=0):
+        """Between two renewals by the manager, or by the agent of one of the nodes."""
+        gaps = []
+        for node, role in [(node, "agent") for node in nodes] + [(1, "manager")]:
+            times = self.renewals(node, role) + [harness.now()]
+            gaps.append(max(later - at for at, later in zip(times, times[1:]) if later > since))
+        return max(gaps)
+
+    def assert_gaps(self, nodes, limit):
+        gap = self.longest_gap(nodes)
+        harness.record("slow disk", self._testMethodName[5:], "longest gap %.1f s" % gap)
+        self.assertLess(gap, limit)
+
+    def assert_no_failure(self, role):
+        self.assertEqual({result for node in self.lab.nodes() for _, result in self.steps(node, role)}, {"ok"})
+
+    def assert_all_writes_stay(self):
+        nodes = self.lab.nodes()
+        self.wait_regular(nodes)
+        for writer in nodes:
+            written = self.written(writer)
+            self.spread(writer, *nodes)
+            for node in nodes:
+                found = self.shell(node, "find %s/nodes/node%d/count -type f ! -name '*.*' -ignore_readdir_race "
+                                   "-exec cat {} +" % (MOUNT, writer))
+                self.assertEqual(written - set(found.split()), set())
+
+    def rides_out(self, ms, nodes, seconds=70):
+        self.syncs_take(ms, *nodes)
+        self.writes_go_on(self.lab.nodes(), seconds)
+        self.end_stall(*nodes)
+        self.assert_gaps(self.lab.nodes(), 15)
+        self.assert_no_failure("scheduler")
+        self.assert_all_writes_stay()
+
+    def move_state_to(self, node, mount):
+        self.stop(node)
+        self.shell(node, "cp -a %s /run/state; %s %s; cp -a /run/state/. %s" % (STATE, mount, STATE, STATE))
+        self.start(node)
