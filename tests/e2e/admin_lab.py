@@ -1,15 +1,11 @@
 """A cluster with cfsd and its administrator, who switches nodes off and on, lowers the votes and reads saved files."""
 
 import json
-import os
 
 import files
-import harness
 from harness import wait_for
 
-PVECM = os.path.join(harness.BIN, "pvecm")
 HOST_CONF = "/etc/corosync/corosync.conf"
-STATE = "/var/lib/pve-cluster"
 
 
 def lab_groups(*groups):
@@ -17,19 +13,6 @@ def lab_groups(*groups):
 
 
 class AdminTest(files.FilesTest):
-    def attempt(self, node, *words, typed=""):
-        """Exit status and output of pvecm."""
-        done = self.lab.lab("run", str(node), PVECM, *words, check=False, timeout=60, text=True, input=typed,
-                            stdout=harness.subprocess.PIPE, stderr=harness.subprocess.STDOUT)
-        if os.environ.get("QUORATE_SHOW"):  # a transcript, as the guide has one
-            print("node%d# pvecm %s\n%s" % (node, " ".join(words), done.stdout))
-        return done.returncode, done.stdout
-
-    def pvecm(self, node, *words, code=0):
-        status, output = self.attempt(node, *words)
-        self.assertEqual(status, code, output)
-        return output
-
     def files_status(self, node):
         return json.loads(self.attempt(node, "status", "--json")[1])["files"]
 

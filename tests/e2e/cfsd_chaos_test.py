@@ -133,7 +133,7 @@ class Overrides(chaos.ChaosTest):
 
     def pvecm(self, node, *words, check=True):
         self.tell("pvecm %s on %d" % (" ".join(words), node))
-        return self.lab.run(node, os.path.join(harness.BIN, "pvecm"), *words, check=check)
+        return super().pvecm(node, *words, check=check)
 
     def override(self, node):
         self.lab.wait_members([node], 20, quorate=False)

@@ -6,8 +6,8 @@ import unittest
 
 import admin_lab
 import harness
-from admin_lab import HOST_CONF, STATE, lab_groups
-from files import MOUNT
+from admin_lab import HOST_CONF, lab_groups
+from files import MOUNT, STATE
 from harness import OURS, wait_for
 from scripts import LOCKER
 
@@ -213,13 +213,13 @@ class BothSidesWrote(admin_lab.AdminTest):
         self.assertEqual({each["path"]: [side and side["size"] for side in each["sides"]] for each in differences}, {
             "/both": [12, 13, 6], "/dir": [None, 0, 0], "/dir/removed": [None, 6, 6], "/new": [0, None, None],
             "/new/large file": [len(self.LARGE), None, None], "/priv": [0, None, None], "/priv/lock": [0, None, None]})
-        self.assertIn("name one of node1, node2", self.pvecm(here, "conflict", "keep", "node9", code=255))
+        self.assertIn("name one of node1, node2", self.pvecm(here, "conflict", "keep", "node9", status=255))
         self.assertIn("No side is kept yet: an administrator must choose a side (rule undecided).\n",
                       self.pvecm(here, "conflict", "show"))
         self.pvecm(losers[0], "conflict", "keep", "node%d" % here)
         for node in self.lab.nodes():
             self.assertEqual(self.read(node, "both"), "of the winner")
-        self.assertIn("there is no conflict", self.pvecm(here, "conflict", "keep", "1", code=1))
+        self.assertIn("there is no conflict", self.pvecm(here, "conflict", "keep", "1", status=1))
         verdict = json.loads(self.pvecm(losers[0], "conflict", "show", "--json"))["verdict"]
         self.assertEqual(verdict["rule"], "administrator")
         self.assertIn(verdict["kept"]["id"], winners)
@@ -232,14 +232,14 @@ class BothSidesWrote(admin_lab.AdminTest):
         self.assertRegex(self.pvecm(here, "status"),
                          r"Changes were saved aside\n(.*\n)+.*pvecm conflict show.*\n.*pvecm conflict restore -all\n$")
         self.assertIn("differs  /etc/pve/both", self.pvecm(here, "conflict", "show"))
-        self.assertIn("nothing was dismissed", self.pvecm(here, "conflict", "dismiss", code=255))
-        self.assertIn("not among the saved files", self.pvecm(here, "conflict", "restore", "same", code=1))
+        self.assertIn("nothing was dismissed", self.pvecm(here, "conflict", "dismiss", status=255))
+        self.assertIn("not among the saved files", self.pvecm(here, "conflict", "restore", "same", status=1))
         # The name is not below the working directory, so it is tried from the root.
         self.lab.run(here, "env", "-C", MOUNT + "/dir", harness.BIN + "/pvecm", "conflict", "restore", "-to",
                      "/run/copy", "both")
         self.assertEqual(self.lab.run(here, "cat", "/run/copy/both"), "of the loser")
 
-        said = self.pvecm(here, "conflict", "restore", code=1)
+        said = self.pvecm(here, "conflict", "restore", status=1)
         self.assertIn("skipped: /etc/pve/both", said)
         self.spread(here, losers[0])
         self.assertEqual(self.read(losers[0], "new/large file"), self.LARGE)
@@ -318,7 +318,7 @@ class BothSidesWrote(admin_lab.AdminTest):
         for node in 1, 2, 3:
             wait_for("version 8 on node %d" % node, lambda n=node: self.lab.run(n, "cat", HOST_CONF) == wanted, 20)
         self.wait_writable([1, 2, 3])
-        self.assertIn("skipped: /etc/pve/corosync.conf", self.pvecm(1, "conflict", "restore", "-force", code=1))
+        self.assertIn("skipped: /etc/pve/corosync.conf", self.pvecm(1, "conflict", "restore", "-force", status=1))
         self.assertEqual(self.read(1, "corosync.conf"), wanted)
 
 

@@ -7,8 +7,8 @@ import unittest
 
 import harness
 import proxmox_lab
-from admin_lab import HOST_CONF, STATE
-from files import DATABASE, MOUNT
+from admin_lab import HOST_CONF
+from files import DATABASE, MOUNT, STATE
 from harness import wait_for
 from proxmox_lab import GUEST, OPTION
 

@@ -2,31 +2,22 @@
 """Everyday tools write to /etc/pve, and pvecm lists and undoes what they did."""
 
 import json
-import os
 import unittest
 
 import files
-import harness
 from files import MOUNT
 from harness import OURS
 from scripts import ANSIBLE
 
-PVECM = os.path.join(harness.BIN, "pvecm")
 SOURCE = """mkdir -p /run/src/sub && cd /run/src && echo a >sub/a && echo s >secret && chmod 600 secret &&
     chown -R 1000:1000 . && touch -d @1000000 sub/a"""
 
 
 class History(files.FilesTest):
-    def shell(self, node, script):
-        return self.lab.run(node, "sh", "-ec", "cd %s; %s" % (MOUNT, script))
-
     def edit(self, script):
         """On node 1."""
-        self.shell(1, script)
+        self.in_mount(1, script)
         self.spread(1, 2, 3)
-
-    def pvecm(self, node, *words, check=True):
-        return self.lab.run(node, PVECM, *words, check=check)
 
     def revert(self, node, name):
         self.pvecm(node, "revert", name)
@@ -41,10 +32,10 @@ class History(files.FilesTest):
 
     def tools_succeed(self):
         self.lab.run(1, "sh", "-c", SOURCE)
-        self.shell(1, "rsync -a /run/src/ .; cp -a /run/src copied; mkdir unpacked")
+        self.in_mount(1, "rsync -a /run/src/ .; cp -a /run/src copied; mkdir unpacked")
         self.edit("tar -C /run/src -c . | tar -C unpacked -x; install -m 640 /run/src/secret installed")
         for name in "sub/a", "copied/sub/a", "unpacked/sub/a":
-            self.assertEqual(self.shell(2, "stat -c '%a %U %G %Y' " + name), "640 root www-data 1000000\n")
+            self.assertEqual(self.in_mount(2, "stat -c '%a %U %G %Y' " + name), "640 root www-data 1000000\n")
         self.assertEqual([self.group_reads(2, name) for name in ("installed", "secret", "copied/secret")],
                          [True, False, False])
         self.assertEqual({change["action"] for change in self.changes(2)}, {"created"})
@@ -56,7 +47,7 @@ class History(files.FilesTest):
                      "python3 -c \"%s\" $PWD/storage.cfg" % ANSIBLE, "mv storage.cfg storage.old", "rm storage.cfg"):
             self.edit(edit)
             self.revert(2, "storage.cfg")
-            self.assertEqual(self.shell(3, "cat storage.*; stat -c %a storage.cfg"), "good\n640\n", edit)
+            self.assertEqual(self.in_mount(3, "cat storage.*; stat -c %a storage.cfg"), "good\n640\n", edit)
         changes = self.changes(3, MOUNT + "/storage.cfg")
         self.assertEqual([change["node"]["name"] for change in changes], ["node2", "node1"] * 8 + ["node1"])
         self.assertEqual(changes, self.changes(1, "storage.cfg"))
@@ -68,7 +59,7 @@ class History(files.FilesTest):
         self.assertIn("has no version 1", self.pvecm(1, "revert", "storage.cfg@1", check=False))
 
     def a_node_is_renamed_with_its_guests(self):
-        self.shell(1, "mkdir -p nodes/old/lxc; echo guest >nodes/old/lxc/100.conf; cat .vmlist")
+        self.in_mount(1, "mkdir -p nodes/old/lxc; echo guest >nodes/old/lxc/100.conf; cat .vmlist")
         self.edit("mv nodes/old nodes/node2")
         self.assertEqual(json.loads(self.read(3, ".vmlist"))["ids"]["100"]["node"], "node2")
         self.revert(2, "lxc/100.conf")
@@ -82,7 +73,7 @@ class History(files.FilesTest):
     def a_node_that_was_away_asks_the_others(self):
         before = self.changes(3, "storage.cfg")
         self.stop(3)
-        self.shell(1, "echo better >storage.cfg; echo worse >storage.cfg")
+        self.in_mount(1, "echo better >storage.cfg; echo worse >storage.cfg")
         self.start(3)
         self.wait_writable([3])
         after = self.changes(3, "storage.cfg")

@@ -7,8 +7,8 @@ import unittest
 import files
 import harness
 import proxmox_lab
-from admin_lab import HOST_CONF, STATE
-from files import MOUNT
+from admin_lab import HOST_CONF
+from files import MOUNT, STATE
 from harness import OURS, wait_for
 from proxmox_lab import GUEST, KNET, OPTION
 

@@ -6,16 +6,13 @@ import unittest
 
 import admin_lab
 import harness
-from admin_lab import HOST_CONF, STATE, lab_groups
-from files import MOUNT
+from admin_lab import HOST_CONF, lab_groups
+from files import MOUNT, STATE
 from harness import OURS, wait_for
 from scripts import LOCKER
 
 
 class ServiceTest(admin_lab.AdminTest):
-    def shell(self, node, script):
-        self.lab.lab("run", str(node), "sh", "-ec", "cd %s; %s" % (MOUNT, script), timeout=120)
-
     def remedies(self, node):
         """The commands that explain gives for saved changes, once there are some."""
         wait_for("saved changes", lambda: self.files_status(node)["saved"], 20)
@@ -42,7 +39,7 @@ class RepairedNode(ServiceTest):
         self.power_off(1, 2)
         self.boot(3)
         self.override([3])
-        self.shell(3, "mkdir live; for i in $(seq 100); do echo $i >live/$i; done; printf live >both")
+        self.in_mount(3, "mkdir live; for i in $(seq 100); do echo $i >live/$i; done; printf live >both")
 
     def assert_live_files_stay(self, nodes):
         self.wait_synced(nodes)
@@ -51,8 +48,8 @@ class RepairedNode(ServiceTest):
 
     def bring_back(self):
         self.assertEqual(self.remedies(3), ["pvecm conflict restore -all"])
-        self.assertIn("leave out -to", self.pvecm(3, "conflict", "restore", "-all", "both", code=255))
-        self.assertIn("/etc/pve/both", self.pvecm(3, "conflict", "restore", "-all", code=255))
+        self.assertIn("leave out -to", self.pvecm(3, "conflict", "restore", "-all", "both", status=255))
+        self.assertIn("/etc/pve/both", self.pvecm(3, "conflict", "restore", "-all", status=255))
         self.assertEqual(self.read(3, "both"), "live")
         status, output = self.attempt(3, "conflict", "restore", "-all", typed="yes\n")
         self.assertEqual(status, 0, output)
@@ -111,13 +108,13 @@ class Restore(ServiceTest):
         """The first nodes run `lost` under an override, and the majority `kept`. Each is a script."""
         self.ring([OURS] * count, token=1000)
         nodes = self.lab.nodes()
-        self.shell(1, before)
+        self.in_mount(1, before)
         self.spread(1, *nodes)
         self.lab.lab("partition", *lab_groups(nodes[:count // 2], nodes[count // 2:]))
         self.override(nodes[:count // 2])
-        self.shell(1, lost)
+        self.in_mount(1, lost)
         self.wait_synced(nodes[count // 2:])
-        self.shell(count, kept)
+        self.in_mount(count, kept)
         self.heal()
         self.wait_synced(nodes)
         wait_for("the set", lambda: [len(each["nodes"]) for each in self.files_status(count)["saved"]]
@@ -133,7 +130,7 @@ class Restore(ServiceTest):
                          "differs  /etc/pve/nodes/a/lxc/100.conf .*now /etc/pve/nodes/c/lxc/100.conf")
         self.assertRegex(self.pvecm(3, "conflict", "show"),
                          r"The last verdict kept the files of node[12]: .* \(rule in-service\)\.\n")
-        self.assertIn("nodes/c/lxc/100.conf", self.pvecm(3, "conflict", "restore", "-all", code=255))
+        self.assertIn("nodes/c/lxc/100.conf", self.pvecm(3, "conflict", "restore", "-all", status=255))
         self.assertEqual(self.saved_files(3)["nodes/a/lxc/100.conf"], "ab")
         self.pvecm(3, "conflict", "restore", "-all", "-force")
         self.assertEqual(sorted(self.lab.run(3, "env", "-C", MOUNT, "grep", "-r", ".", "d", "f", "nodes").split()), [
@@ -148,7 +145,7 @@ class Restore(ServiceTest):
         self.lab.run(3, "mv", HOST_CONF, "/run/conf")
         self.start(3)
         self.wait_writable([3])
-        self.shell(3, "printf foreign | tee both >own")
+        self.in_mount(3, "printf foreign | tee both >own")
         self.stop(3)
         self.lab.run(3, "mv", "/run/conf", HOST_CONF)
         self.start(3)
@@ -158,7 +155,7 @@ class Restore(ServiceTest):
         said = self.pvecm(1, "conflict", "restore", "-all", "-force")
         self.assertNotIn("own", self.listing(1))
         self.assertIn("from outside the cluster", said)
-        self.pvecm(1, *said.split("pvecm ")[-1].split(), code=1)  # it skips the file that differs
+        self.pvecm(1, *said.split("pvecm ")[-1].split(), status=1)  # it skips the file that differs
         self.assertEqual((self.read(1, "both"), self.read(1, "own")), ("of the cluster", "foreign"))
 
 
@@ -166,12 +163,12 @@ class Restore(ServiceTest):
 class Unattended(ServiceTest):
     def test_two_nodes_that_wrote_status_files_heal(self):
         self.ring([OURS] * 2, token=1000, quorum="two_node: 1")
-        self.shell(1, "mkdir -p nodes/node1 nodes/node2")
+        self.in_mount(1, "mkdir -p nodes/node1 nodes/node2")
         self.spread(1, 2)
         self.lab.lab("partition", "1", "2")
         for node in 1, 2:
             self.wait_synced([node])
-            self.shell(node, "cd nodes/node%d; printf idle >lrm_status.tmp.7; mv lrm_status.tmp.7 lrm_status" % node)
+            self.in_mount(node, "cd nodes/node%d; printf idle >lrm_status.tmp.7; mv lrm_status.tmp.7 lrm_status" % node)
         self.heal()
         self.wait_synced([1, 2])
         self.assertEqual(self.saved_files(1), {"nodes/node2/lrm_status": "idle"})
@@ -190,7 +187,7 @@ class Unattended(ServiceTest):
 
     def test_a_long_absence_brings_no_advice_to_restore(self):
         self.ring([OURS] * 3, token=1000)
-        self.shell(1, "mkdir -p priv/lock; echo obsolete >a")
+        self.in_mount(1, "mkdir -p priv/lock; echo obsolete >a")
         wait_for("the file", lambda: self.read(3, "a") == "obsolete\n", 10)
         self.shut_down(3)
         for number in range(4):

@@ -2,16 +2,14 @@
 """A node that has missed many writes returns behind a slow line, while the others write."""
 
 import json
-import os
 import re
 import time
 import unittest
 
 import files
 import harness
-from harness import OURS, PEERS, wait_for
+from harness import OURS, PEERS, PVECM, wait_for
 
-PVECM = os.path.join(harness.BIN, "pvecm")
 RECORD_BYTES = 110  # of one operation in the history, at least
 
 # Writes COUNT files of SIZE random bytes.

@@ -20,9 +20,6 @@ OPENED = '"/etc/pve/%s" stays readable by www-data'
 
 
 class Tools(api_lab.ApiTest):
-    def shell(self, node, script):
-        return self.lab.run(node, "sh", "-ec", "cd %s; %s" % (MOUNT, script))
-
     def expect(self, node, readable=(), closed=()):
         """For www-data, through the mount and through pve2."""
         client = self.connect(node, WWW)
@@ -35,7 +32,8 @@ class Tools(api_lab.ApiTest):
     def test_no_mode_locks_the_web_interface_out(self):
         self.ring([OURS] * 2, quorum="files_follow_quorum: yes")
         self.lab.run(1, "sh", "-ec", PRIVATE_COPY)
-        self.shell(1, "t=$(mktemp -p /run); echo text >$t; mv $t user.cfg; install -m 600 /run/copy/notes pve-www.key")
+        self.in_mount(1, "t=$(mktemp -p /run); echo text >$t; mv $t user.cfg; "
+                      "install -m 600 /run/copy/notes pve-www.key")
         self.lab.run(1, "python3", "-c", ANSIBLE.replace("0o644", "0o600"), MOUNT + "/datacenter.cfg")
         self.spread(1, 2)
         self.expect(2, ["user.cfg", "pve-www.key", "datacenter.cfg"])
@@ -43,7 +41,7 @@ class Tools(api_lab.ApiTest):
         tar = "mkdir nodes; tar -C /run/copy -c . | tar -x; chmod 600 notes"
         for copy in "cp -a /run/copy/. .", "rsync -a /run/copy/ .", tar:
             with self.subTest(copy):
-                self.shell(1, "rm -rf nodes priv storage.cfg notes; " + copy)
+                self.in_mount(1, "rm -rf nodes priv storage.cfg notes; " + copy)
                 self.spread(1, 2)
                 self.expect(2, [GUEST, "storage.cfg"], ["notes", "nodes/node1/notes", "priv/key"])
                 self.assertEqual(self.connect(2, WWW).json(pve2.guest_property(100, "name")), {})
@@ -52,7 +50,7 @@ class Tools(api_lab.ApiTest):
         self.assertEqual(self.log(2).count(OPENED % "user.cfg"), 1)
         self.assertNotIn('notes" stays', self.log(2))
         # The flag is stored, and counts again under another name.
-        self.shell(2, "mv datacenter.cfg datacenter.old")
+        self.in_mount(2, "mv datacenter.cfg datacenter.old")
         self.expect(2, closed=["datacenter.old"])
         # The rule does not depend on the ring daemon.
         self.stop(2)
@@ -62,7 +60,7 @@ class Tools(api_lab.ApiTest):
 
     def test_proxmox_is_enough_without_the_option(self):
         self.ring([OURS], quorum="files_follow_quorum: no")
-        self.shell(1, "echo text >user.cfg; chmod 600 user.cfg")
+        self.in_mount(1, "echo text >user.cfg; chmod 600 user.cfg")
         self.expect(1, closed=["user.cfg"])
         self.stop(1)
         self.lab.run(1, "sh", "-ec", "mkdir /run/upper /run/work; mount -t overlay overlay -o "
@@ -74,11 +72,11 @@ class Tools(api_lab.ApiTest):
 
     def test_an_incremental_backup_sees_a_rename(self):
         def restored_after(script, level, meanwhile=lambda: None):
-            self.shell(1, script)
+            self.in_mount(1, script)
             self.spread(1, 2)
             meanwhile()
-            self.shell(2, "tar -g /run/snapshot -cf /run/%d.tar d; tar -G -xf /run/%d.tar -C /run" % (level, level))
-            return self.shell(2, "cat /run/d/user.cfg; stat -c %Y d/user.cfg").split()
+            self.in_mount(2, "tar -g /run/snapshot -cf /run/%d.tar d; tar -G -xf /run/%d.tar -C /run" % (level, level))
+            return self.in_mount(2, "cat /run/d/user.cfg; stat -c %Y d/user.cfg").split()
 
         def restart():
             self.stop(2)
@@ -87,23 +85,23 @@ class Tools(api_lab.ApiTest):
         first = "mkdir d; cd d; for n in cfg a b untouched; do echo $n >user.$n; done; touch -d @1000 user.*"
         self.assertEqual(restored_after(first, 0), ["cfg", "1000"])
         self.assertEqual(restored_after("mv d/user.a d/user.cfg", 1), ["a", "1000"])
-        self.assertEqual(self.shell(2, "tar -tf /run/1.tar").split(), ["d/", "d/user.cfg"])
+        self.assertEqual(self.in_mount(2, "tar -tf /run/1.tar").split(), ["d/", "d/user.cfg"])
         self.assertEqual(restored_after("mv d/user.b d/user.cfg", 2, restart), ["b", "1000"])
         restored_after("mkdir d/old; echo carried >d/old/file; touch -d @1000 d/old/file d/old", 3)
         restored_after("mv d/old d/new", 4)
-        self.assertEqual(self.shell(2, "cd /run/d; grep -r carried"), "new/file:carried\n")
+        self.assertEqual(self.in_mount(2, "cd /run/d; grep -r carried"), "new/file:carried\n")
 
     def test_the_writes_of_ha_change_no_ctime_that_tar_compares(self):
         def ctimes(names):
             self.spread(1, 2)
-            return [self.shell(node, "stat -c '%n %z' " + names) for node in (1, 2)]
+            return [self.in_mount(node, "stat -c '%n %z' " + names) for node in (1, 2)]
 
         self.ring([OURS] * 2, quorum="files_follow_quorum: yes")
-        self.shell(1, "mkdir -p priv/lock/agent nodes/node1; echo old >nodes/node1/lrm_status")
+        self.in_mount(1, "mkdir -p priv/lock/agent nodes/node1; echo old >nodes/node1/lrm_status")
         ancestors = ". priv priv/lock nodes nodes/node1"
         before, lock = ctimes(ancestors), ctimes("priv/lock/agent")
         # The replaced file is open, as if tar were reading it.
-        opened, replaced = self.shell(1, """touch priv/lock/agent; mkdir priv/lock/brief; rmdir priv/lock/brief
+        opened, replaced = self.in_mount(1, """touch priv/lock/agent; mkdir priv/lock/brief; rmdir priv/lock/brief
             cd nodes/node1; exec <lrm_status; stat -c %z -
             echo new >tmp; mv tmp lrm_status; stat --cached=never -c %z -""").splitlines()
         self.assertEqual(ctimes(ancestors), before)
@@ -116,18 +114,18 @@ class Tools(api_lab.ApiTest):
             return [guest["node"] for guest in json.loads(self.read(2, ".vmlist")).get("ids", {}).values()]
 
         self.ring([OURS] * 2, quorum="files_follow_quorum: yes")
-        self.shell(1, "mkdir nodes; cd nodes; for n in old new; do mkdir -p $n/lxc $n/priv $n/qemu-server; done\n"
+        self.in_mount(1, "mkdir nodes; cd nodes; for n in old new; do mkdir -p $n/lxc $n/priv $n/qemu-server; done\n"
                       "echo text | tee old/qemu-server/100.conf old/lxc/101.conf old/priv/key")
         for move in "mv old new", "mv old/* new/*", "mv old ..":
-            self.assertIn("Directory not empty", self.shell(1, "cd nodes; ! " + move))
+            self.assertIn("Directory not empty", self.in_mount(1, "cd nodes; ! " + move))
             self.assertEqual(owners(), ["old", "old"])
             self.expect(2, closed=["nodes/old/priv/key"])
         self.wait_log(1, 'nodes/new/old" failed: Directory not empty; moving the directory there would hide its guests')
         self.wait_log(1, "would let www-data read private files")
-        self.shell(1, "cd nodes; echo text >old/config; mv old old.bak\n"
+        self.in_mount(1, "cd nodes; echo text >old/config; mv old old.bak\n"
                       "mkdir -p ../priv; mv old.bak ../priv; mv ../priv/old.bak free")
         self.assertEqual(owners(), ["free", "free"])
-        self.shell(1, "cd nodes; mv free/priv/key free/key")
+        self.in_mount(1, "cd nodes; mv free/priv/key free/key")
         self.expect(1, ["nodes/free/key"])
 
 

@@ -10,9 +10,7 @@ import unittest
 import files
 import harness
 from files import MOUNT
-from harness import OURS
-
-PVECM = os.path.join(harness.BIN, "pvecm")
+from harness import OURS, PVECM
 
 # Opens PATH with the named FLAGS. For each line of input it writes that, lets a child close the file, and prints
 # the errno of the write.

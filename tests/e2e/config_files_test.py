@@ -4,13 +4,13 @@ import json
 import re
 import unittest
 
-import harness
+import files
 from harness import OURS, PEERS
 
 CONF = "/etc/corosync/corosync.conf"
 
 
-class ConfigFiles(harness.LabTest):
+class ConfigFiles(files.FilesTest):
     def write_conf(self, cluster, text):
         for node in cluster.nodes():
             cluster.write(node, CONF, text)
@@ -52,16 +52,15 @@ class ConfigFiles(harness.LabTest):
 
     def test_quorum_options_without_a_provider(self):
         line = "provider: corosync_votequorum"
-        cluster = self.cluster([OURS] * 2, quorum="two_node: 1")
-
-        def pvecm(*words):
-            return cluster.run(1, cluster.program(1, "pvecm"), *words, check=False)
+        self.lab = cluster = self.cluster([OURS] * 2, quorum="two_node: 1")
 
         def advice():
-            return {one["cause"]: one["advice"] for one in json.loads(pvecm("explain", "--json"))["problems"]}
+            problems = json.loads(self.pvecm(1, "explain", "--json", check=False))["problems"]
+            return {one["cause"]: one["advice"] for one in problems}
         without = cluster.conf().replace(line, "")
         cluster.write(1, "/run/new", without)
-        self.assertRegex(pvecm("config", "apply", "/run/new"), "(?s)%s.*Nothing was changed" % line)
+        self.assertRegex(self.pvecm(1, "config", "apply", "/run/new", check=False),
+                         "(?s)%s.*Nothing was changed" % line)
 
         self.write_conf(cluster, without)
         cluster.start()

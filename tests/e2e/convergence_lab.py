@@ -4,6 +4,7 @@ import contextlib
 import re
 
 import machines
+from changes import version_of
 from harness import wait_for
 from machines import CONF, KEY, SHARED_CONF
 
@@ -28,10 +29,6 @@ NODE = "  node {\n    name: node#\n    nodeid: #\n    quorum_votes: 1\n    ring0
 
 # An edit, as a script for sed.
 OTHER_TOKEN = "s/token: 1000/token: 1500/"
-
-
-def version_of(text):
-    return int(re.search(r"config_version: (\d+)", text).group(1))
 
 
 def with_version(text, version):

@@ -13,9 +13,8 @@ import time
 import unittest
 
 import harness
-from harness import wait_for
+from harness import PVECM, wait_for
 
-PVECM = os.path.join(harness.BIN, "pvecm")
 CONF = "/etc/corosync/corosync.conf"
 RECORDS = "/var/lib/corosync/totemd_records"
 MEMO = "/run/totemd.ringid_*"  # goes with a boot

@@ -10,7 +10,9 @@ from harness import wait_for
 
 CFSD = os.path.join(harness.BIN, "cfsd")
 MOUNT = "/etc/pve"
-DATABASE = "/var/lib/pve-cluster/cfs.db"
+STATE = "/var/lib/pve-cluster"
+DATABASE = STATE + "/cfs.db"
+BACKLOG = "/run/cfsd.backlog"
 # With this environment its disk can be made to hang: see hang_disk().
 SLOW_DISK = ["LD_PRELOAD=" + harness.library("slow_disk"), "SLOW_DISK=/var/lib/pve-cluster",
              "SLOW_DISK_SWITCH=/run/slow_disk"]
@@ -151,6 +153,29 @@ class FilesTest(harness.LabTest):
                             text=True, stdout=harness.subprocess.PIPE,
                             stderr=harness.subprocess.STDOUT)
         return done.returncode, done.stdout
+
+    # ---- commands --------------------------------------------------------------------------
+
+    def attempt(self, node, *words, typed=""):
+        """Exit status and output of pvecm."""
+        done = self.lab.lab("run", str(node), harness.PVECM, *words, check=False, timeout=60, text=True, input=typed,
+                            errors="replace", stdout=harness.subprocess.PIPE, stderr=harness.subprocess.STDOUT)
+        if os.environ.get("QUORATE_SHOW"):  # a transcript, as the guide has one
+            print("node%d# pvecm %s\n%s" % (node, " ".join(words), done.stdout))
+        return done.returncode, done.stdout
+
+    def pvecm(self, node, *words, status=0, check=True, typed=""):
+        """Its output. With `check`, it must exit with `status`."""
+        code, output = self.attempt(node, *words, typed=typed)
+        if check:
+            self.assertEqual(code, status, output)
+        return output
+
+    def shell(self, node, script):
+        return self.lab.run(node, "sh", "-ec", script)
+
+    def in_mount(self, node, script):
+        return self.lab.run(node, "sh", "-ec", "cd %s; %s" % (MOUNT, script), timeout=120)
 
     # ---- what it shows ---------------------------------------------------------------------
 

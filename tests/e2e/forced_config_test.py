@@ -7,7 +7,8 @@ import unittest
 
 import convergence_lab
 import harness
-from convergence_lab import OTHER_TOKEN, version_of, with_version
+from changes import version_of
+from convergence_lab import OTHER_TOKEN, with_version
 from harness import long_only, wait_for
 from machines import CONF, KEY
 

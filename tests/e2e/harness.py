@@ -24,6 +24,7 @@ BUILD = os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "bu
 LAB = os.path.join(SOURCE, "tests", "support", "lab")
 PEER = os.path.join(BUILD, "peer")
 BIN = os.path.join(BUILD, "bin")
+PVECM = os.path.join(BIN, "pvecm")
 # Of a build with sanitizers: a library may be preloaded before theirs.
 os.environ.setdefault("ASAN_OPTIONS", "verify_asan_link_order=0")
 PEER_ENV = ["env", "LD_LIBRARY_PATH=" + os.path.join(PEER, "libs")]

@@ -94,10 +94,6 @@ def heal(t):
     return lambda: t.lab.lab("heal")
 
 
-def drop(t, frames):
-    subprocess.run(timeline.in_switch(t.lab, "nft", "add rule bridge lab cut %s drop" % frames), check=True)
-
-
 def edit(t, node, script, version=2):
     t.lab.shell(node, "cd /etc/pve; sed '%s; s/config_version:.*/config_version: %d/' corosync.conf >new;"
                 "mv new corosync.conf" % (script, version))
@@ -357,7 +353,7 @@ def the_own_firewall_drops_frames(t):
 @row({2: "retransmits/missed"}, remedy=False, edit="s/token: 1000/token: 3000/")
 def a_switch_drops_bursts(t):
     t.side_effects = {"mtu", "loss", "writes_slow"}
-    drop(t, "oifname port2 meta length gt 600 limit rate over 50/second burst 10 packets")
+    timeline.drop(t.lab, "oifname port2 meta length gt 600 limit rate over 50/second burst 10 packets")
     stop_writing = repeat(t, 1, "head -c 60000 /dev/urandom >/etc/pve/file; sleep 0.4")
     return lambda: [stop_writing(), t.lab.lab("heal")]
 
@@ -437,7 +433,7 @@ def delay_network_1(t, seconds):
                              stdout=subprocess.PIPE)
     t.lab.children.append(relay)
     relay.stdout.readline()
-    drop(t, "iifname net1port3 meta l4proto udp")
+    timeline.drop(t.lab, "iifname net1port3 meta l4proto udp")
     return lambda: [t.lab.lab("heal"), relay.kill()]
 
 
@@ -448,7 +444,7 @@ def one_network_is_late(t):
 
 @row({3: "no_multicast", 1: "no_multicast"}, remedy=False, networks=2, edit="s/udpu/udp/")
 def multicast_is_dropped(t):
-    drop(t, "oifname net1port3 ip daddr 224.0.0.0/4")
+    timeline.drop(t.lab, "oifname net1port3 ip daddr 224.0.0.0/4")
     return heal(t)
 
 
@@ -485,7 +481,7 @@ def corosync_behind_a_firewall(t):
     t.lab.daemons[3] = harness.PEERS
     t.lab.start(3)
     t.lab.wait_members([1, 2, 3], 20)
-    drop(t, "oifname port3 udp dport 5405")
+    timeline.drop(t.lab, "oifname port3 udp dport 5405")
 
     def mend():
         t.lab.lab("heal")

@@ -9,10 +9,10 @@ import harness
 import machines
 import pmxcfs_db
 from convergence_lab import with_version
+from files import STATE
 from harness import wait_for
 from machines import CONF, SHARED_CONF
 
-STATE = "/var/lib/pve-cluster"
 CONFIG_DB = STATE + "/config.db"
 # As `sqlite3 config.db .backup`; prints the names in the copy.
 BACKUP = """

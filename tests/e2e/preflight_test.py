@@ -18,11 +18,8 @@ class Preflight(machines.MachinesTest):
     def setUp(self):
         self.lab = self.machines(3, networks=2)
 
-    def drop(self, frames):
-        subprocess.run(timeline.in_switch(self.lab, "nft", "add rule bridge lab cut %s drop" % frames), check=True)
-
     def delay(self):
-        self.drop("iifname net1port3 meta l4proto udp")
+        timeline.drop(self.lab, "iifname net1port3 meta l4proto udp")
         child = subprocess.Popen(timeline.in_switch(self.lab, "python3", "-c", DELAY), stdout=subprocess.PIPE,
                                  text=True)
         self.lab.children.append(child)
@@ -41,10 +38,10 @@ class Preflight(machines.MachinesTest):
         out = self.lab.pvecm(1, "preflight", "10.99.0.1", *PEERS)
         self.assertRegex(out, r"(?s)^Network 10.99.0.0/24, UDP port 5405\n.*Network 10.99.1.0/24.*\nPassed: every")
 
-        self.drop("iifname net1port1 oifname net1port2 udp dport 5405")
-        self.drop("iifname net1port1 oifname net1port3 meta l4proto udp numgen inc mod 21 == 0")
-        self.drop("iifname net1port2 oifname net1port3 ip length gt 1400")
-        self.drop("iifname net1port2 oifname net1port1 ip daddr 224.0.0.0/4")
+        timeline.drop(self.lab, "iifname net1port1 oifname net1port2 udp dport 5405")
+        timeline.drop(self.lab, "iifname net1port1 oifname net1port3 meta l4proto udp numgen inc mod 21 == 0")
+        timeline.drop(self.lab, "iifname net1port2 oifname net1port3 ip length gt 1400")
+        timeline.drop(self.lab, "iifname net1port2 oifname net1port1 ip daddr 224.0.0.0/4")
         self.delay()
         report, problems = self.preflight()
         self.assertEqual(problems, {("blocked", "12"), ("loss", "13"), ("mtu", "23"), ("no_multicast", "21"),
@@ -56,7 +53,8 @@ class Preflight(machines.MachinesTest):
         self.assertEqual(paths["23"]["mtu"], 1400)
 
     def test_a_firewall_that_limits_datagrams(self):
-        self.drop("iifname net1port1 oifname net1port3 ip daddr 10.99.1.3 meta l4proto udp limit rate over 50/second")
+        timeline.drop(self.lab, "iifname net1port1 oifname net1port3 ip daddr 10.99.1.3 meta l4proto udp "
+                      "limit rate over 50/second")
         report, problems = self.preflight()
         self.assertEqual(problems - {("mtu", "13")}, {("loss", "13")})
         self.assertIn("a firewall that admits fewer than 500 datagrams a second", str(report["problems"]))
@@ -77,14 +75,15 @@ class Preflight(machines.MachinesTest):
 
     @harness.long_only
     def test_only_transport_udp_needs_multicast(self):
-        self.drop("iifname net1port1 ip daddr 224.0.0.0/4")
+        timeline.drop(self.lab, "iifname net1port1 ip daddr 224.0.0.0/4")
         self.assertEqual(self.preflight(status=0)[1], {("no_multicast", "12"), ("no_multicast", "13")})
         self.preflight("--transport", "udp")
 
     @harness.long_only
     def test_multicast_that_stops(self):
         self.preflight("--seconds", "2", status=0)
-        self.drop("iifname net1port1 oifname net1port2 ip daddr 239.0.0.0/8 numgen inc mod 100000 gt 1010")
+        timeline.drop(self.lab,
+                      "iifname net1port1 oifname net1port2 ip daddr 239.0.0.0/8 numgen inc mod 100000 gt 1010")
         self.assertEqual(self.preflight("--long", "--seconds", "2")[1], {("multicast_stops", "12")})
 
     @harness.long_only
@@ -110,7 +109,7 @@ class Preflight(machines.MachinesTest):
     def test_knet_works_with_any_mtu_and_the_real_one_is_shown(self):
         self.lab.transport = "knet"
         harness.Cluster.write_files(self.lab, 1)
-        self.drop("iifname net1port2 oifname net1port3 ip length gt 1400")
+        timeline.drop(self.lab, "iifname net1port2 oifname net1port3 ip length gt 1400")
         report, problems = self.preflight(status=0)
         self.assertEqual(problems, set())
         self.assertEqual(sorted(path["mtu"] for path in report["networks"][1]["paths"]), [1400] + [1500] * 5)

@@ -18,9 +18,6 @@ while sleep 1; do date >$d/lrm_status.tmp.7 && mv $d/lrm_status.tmp.7 $d/lrm_sta
 
 
 class ProxmoxTest(admin_lab.AdminTest):
-    def shell(self, node, script):
-        return self.lab.run(node, "sh", "-ec", script)
-
     def run_ha(self, *nodes):
         for node in nodes:
             self.lab.lab("start", str(node), "ha%d" % node, "flock", "-n", "/run/ha", "sh", "-c", HA, str(node))

@@ -6,10 +6,9 @@ import unittest
 
 import files
 import harness
-from files import CFSD, MOUNT
+from files import BACKLOG, CFSD, MOUNT, STATE
 
 DATA = os.path.join(harness.SOURCE, "tests", "data")
-STATE, BACKLOG = os.path.dirname(files.DATABASE), "/run/cfsd.backlog"
 STORED = {"nodes/node1/qemu-server/100.conf": "memory: 512", "stored": "stored\n"}
 WRITTEN = {**STORED, "replaced": "new\n", "created": "created\n",
            "large": "".join("%d\n" % line for line in range(1, 9001))}
@@ -24,9 +23,6 @@ class ReleasedState(files.FilesTest):
         self.addCleanup(self.show_cfsd_logs, self.lab)
         self.lab.run(1, "sh", "-ec", 'mkdir %s; cd "$0"; cp *.db* %s; cp cfsd.backlog /run' % (STATE, STATE),
                      self.FIXTURE)
-
-    def pvecm(self, *words):
-        return self.lab.run(1, harness.client("pvecm"), *words)
 
     def opened(self):
         """All files but corosync.conf, with their contents."""
@@ -43,7 +39,7 @@ class ReleasedState(files.FilesTest):
 
     def test_a_start_takes_the_backlog(self):
         self.assert_whole()
-        self.assertIn("replaced", self.pvecm("log"))
+        self.assertIn("replaced", self.pvecm(1, "log"))
         self.write(1, "later", "x")
         self.kill(1)
         self.assertEqual(self.opened(), {**self.WHOLE, "later": "x"})

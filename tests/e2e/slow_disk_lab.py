@@ -5,11 +5,9 @@ import re
 
 import harness
 import proxmox_lab
-from admin_lab import STATE
-from files import CFSD, MOUNT, SLOW_SYNCS
+from files import BACKLOG, CFSD, MOUNT, SLOW_SYNCS, STATE
 from harness import wait_for
 
-BACKLOG = "/run/cfsd.backlog"
 LOAD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "proxmox_load.py")
 FOR_EVER = 1000000
 

@@ -8,11 +8,10 @@ import unittest
 import harness
 import proxmox_lab
 import slow_disk_lab
-from admin_lab import STATE
-from files import DATABASE, MOUNT
+from files import BACKLOG, DATABASE, MOUNT, STATE
 from harness import wait_for
 from proxmox_lab import GUEST, OPTION
-from slow_disk_lab import BACKLOG, FOR_EVER
+from slow_disk_lab import FOR_EVER
 
 ALL = [1, 2, 3]
 

@@ -3,15 +3,14 @@
 
 import json
 import os
-import subprocess
 import unittest
 
 import files
 import harness
 import pmxcfs_db
+from files import STATE
 
 NODES = (1, 2, 3)
-STATE = "/var/lib/pve-cluster"
 CONFIG_DB = STATE + "/config.db"
 GUEST = "nodes/node1/qemu-server/100.conf"
 LISTING = ("cd /etc/pve && find . -mindepth 1 ! -type l ! -path './.*' -printf '%p %m\\n' | sort && "
@@ -29,15 +28,6 @@ DAMAGE = [("DELETE FROM tree", "all its rows are gone"),
 
 
 class Takeover(files.FilesTest):
-    def pvecm(self, node, *words, status=0, typed=""):
-        done = self.lab.lab("run", str(node), os.path.join(harness.BIN, "pvecm"), *words, check=False, text=True,
-                            input=typed, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=60)
-        self.assertEqual(done.returncode, status, done.stdout)
-        return done.stdout
-
-    def shell(self, node, script):
-        return self.lab.run(node, "sh", "-ec", script)
-
     def give_config_db(self, node, more):
         path = os.path.join(self.lab.state, "config%d.db" % node)
         pmxcfs_db.write(path, [("corosync.conf", self.lab.conf().encode()), (GUEST, b"memory: 512\n"),

@@ -1,14 +1,12 @@
 #!/usr/bin/env python3
 """pvecm status, its live view and link status in a real terminal of 80 columns."""
 
-import os
 import re
 import unittest
 
 import harness
-from harness import wait_for
+from harness import PVECM, wait_for
 
-PVECM = os.path.join(harness.BIN, "pvecm")
 RED = r"\x1b\[31m"
 
 

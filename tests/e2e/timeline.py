@@ -29,6 +29,11 @@ def in_switch(cluster: harness.Cluster, *command: str) -> list[str]:
         return ["nsenter", "-t", file.read().strip(), "-n", *command]
 
 
+def drop(cluster: harness.Cluster, frames: str) -> None:
+    """The switch drops the frames that match, until `lab heal`."""
+    subprocess.run(in_switch(cluster, "nft", "add rule bridge lab cut %s drop" % frames), check=True)
+
+
 def filter_frames(cluster: harness.Cluster, rules: str) -> float:
     """Changes the switch's rules all at once. Returns when it was about to."""
     with subprocess.Popen(in_switch(cluster, "sh", "-c", 'echo; exec nft "$0"', rules), stdout=subprocess.PIPE) as nft:
