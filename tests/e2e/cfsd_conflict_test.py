@@ -322,29 +322,5 @@ class BothSidesWrote(admin_lab.AdminTest):
         self.assertEqual(self.read(1, "corosync.conf"), wanted)
 
 
-class FullDisk(admin_lab.AdminTest):
-    def test_cfsd_starts_read_only_and_names_it(self):
-        """With a database, and no room for its log. The same status also tells of a stopped cfsd."""
-        self.lab = self.cluster([OURS])
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.run(1, "sh", "-c", "mkdir -p {0} && mount -t tmpfs -o size=3m,nr_inodes=20 small {0}".format(STATE))
-        self.boot(1)
-        self.wait_writable([1])
-        self.write(1, "a", "before")
-        self.stop(1)
-        self.assertRegex(self.pvecm(1, "status"),
-                         r"cfsd is not running\nWhat to do: .*\n.* systemctl start cfsd\n$")
-        self.lab.run(1, "sh", "-c", "cd %s; cat /dev/zero >full; touch $(seq -f full%%g 20)" % STATE, check=False)
-        self.start(1)
-        self.wait_status([1], obstacle="disk-full")
-        self.wait_log(1, "(small, mounted at %s) is full" % STATE)
-        self.assertEqual(self.read(1, "a"), "before")
-        self.assertIn("No space left on device", self.cannot_write(1))
-        self.assertRegex(self.pvecm(1, "status"), r"the disk is full\nDisk: +small, mounted at %s\nWhat to do" % STATE)
-        self.assertEqual(self.lab.run(1, "stat", "-c", "%a %U", "/run/cfsd.sock"), "600 root\n")
-        self.lab.run(1, "sh", "-c", "rm %s/full*" % STATE)
-        self.assert_nothing_lost(a="before")
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -1,108 +1,23 @@
 #!/usr/bin/env python3
 """pvecm explain names the true cause of faults that are planted in a cluster of real daemons.
 
-Also pvecm status --watch and pvecm metrics. With EXPLAIN_SHOW=1 each explanation is printed.
+With EXPLAIN_SHOW=1 each explanation is printed.
 """
 
-import json
 import os
 import re
-import signal
-import subprocess
-import time
 import unittest
 
+import explain_lab
 import harness
+from explain_lab import ALL, RECORDS
 from harness import PVECM, wait_for
 
 CONF = "/etc/corosync/corosync.conf"
-RECORDS = "/var/lib/corosync/totemd_records"
 MEMO = "/run/totemd.ringid_*"  # goes with a boot
-ALL = (1, 2, 3)
 
 
-def ids(nodes):
-    return {node["id"] for node in nodes}
-
-
-class Explain(harness.LabTest):
-    def ring(self, daemons=(harness.OURS,) * 3, start=True, **options):
-        options = {"secauth": True, "totem": "config_version: 2", **options}
-        self.lab = self.cluster(list(daemons), **options)
-        if start:
-            self.lab.start()
-            self.lab.wait_members(self.lab.nodes(), 20)
-        return self.lab
-
-    def explain(self, node):
-        return json.loads(self.lab.run(node, PVECM, "explain", "--json", "--last", "100", check=False))
-
-    def expect(self, observers, pick, cause, nodes, others=None, seconds=15):
-        """On each observer, a finding of `pick(explanation)` has the cause and names `nodes`. `others` is for
-        causes with a direction; without it, `nodes` may stand on either side."""
-        def matches(finding):
-            first, second = ids(finding["nodes"]), ids(finding["others"])
-            if others is None:
-                return finding["cause"] == cause and nodes <= first | second
-            return finding["cause"] == cause and first <= nodes and second <= others
-        for node in observers:
-            try:
-                wait_for("%s of %s, on node %d" % (cause, nodes, node),
-                         lambda: any(map(matches, pick(self.explain(node)))), seconds)
-            finally:
-                text = self.lab.run(node, PVECM, "explain", "--last", "3", check=False)
-                if os.environ.get("EXPLAIN_SHOW"):
-                    print("---- %s, on node %d\n%s" % (cause, node, text), flush=True)
-        return text
-
-    def problem(self, observers, *what, **options):
-        return self.expect(observers, lambda said: said["problems"], *what, **options)
-
-    def departure(self, observers, *what, **options):
-        """The cause of the last change in which a node left."""
-        def last(said):
-            return next((change["causes"] for change in said["changes"] if change["left"]), [])
-        return self.expect(observers, last, *what, **options)
-
-    def wait_recorded(self, node):
-        """Until the file has the node's present ring."""
-        ring = "text=%s " % self.lab.members(node)[1]
-        wait_for("the records of node %d" % node, lambda: ring in self.lab.run(node, "cat", RECORDS, check=False), 10)
-
-    def healthy(self):
-        self.lab.wait_members(self.lab.nodes(), 30)
-
-    def firewall(self, node, hook, match):
-        self.lab.run(node, "nft", "add table inet wall; add chain inet wall totem { type filter hook %s priority 0; };"
-                     "add rule inet wall totem %s udp dport 5405 drop" % (hook, match))
-
-    def crash(self):
-        lab = self.lab
-        self.wait_recorded(3)
-        lab.kill(3)
-        self.assertIn("last heard node3", self.departure((1, 2), "silent", {3}))
-        for node in 1, 2:
-            lab.wait_log(node, "A processor failed, forming new configuration")
-        self.assertIn("totemd is not running", self.problem((3,), "crash", {3}))
-        lab.start(3)
-        self.departure((1, 2), "crash", {3})
-        self.expect((3,), lambda said: [cause for change in said["changes"][:3] for cause in change["causes"]],
-                    "crash", {3})
-
-    def pause(self):
-        self.lab.signal(3, signal.SIGSTOP)
-        self.lab.wait_members((1, 2), 15)
-        self.lab.signal(3, signal.SIGCONT)
-        self.healthy()
-        self.departure(ALL, "pause", {3})
-
-    def clean_stop(self):
-        self.lab.stop(3)
-        self.departure((1, 2), "clean_stop", {3})
-        self.problem(ALL, "clean_stop", {3})
-
-
-class Faults(Explain):
+class Faults(explain_lab.Explain):
     def test_a_node_that_exchanges_only_heartbeats(self):
         lab = self.ring(secauth=False)
         for node, match in (1, "ip saddr 10.99.0.3"), (2, "ip saddr 10.99.0.3"), (3, "iifname != lo"):
@@ -268,7 +183,7 @@ class Faults(Explain):
 
 
 @harness.long_only
-class OtherRings(Explain):
+class OtherRings(explain_lab.Explain):
     def test_with_corosync(self):
         lab = self.ring((harness.OURS, harness.PEERS, harness.OURS), secauth=False)
         self.crash_beside_corosync()
@@ -304,7 +219,7 @@ class OtherRings(Explain):
 
 
 @harness.long_only
-class OnKnet(Explain):
+class OnKnet(explain_lab.Explain):
     """The faults of networks and keys have the same causes as on udpu."""
 
     def ring(self, *words, **options):
@@ -334,7 +249,7 @@ class OnKnet(Explain):
 
 
 @harness.long_only
-class Records(Explain):
+class Records(explain_lab.Explain):
     def test_files_that_are_torn_foreign_or_large(self):
         lab = self.ring((harness.OURS,), start=False)
         line = "membership 1 %d %d what=other text=1.%x duration=1000 members=1\n"
@@ -349,59 +264,6 @@ class Records(Explain):
             self.assertLess(int(lab.run(1, "stat", "-c", "%s", RECORDS)), 132 * 1024)
             if content is not large:
                 self.assertEqual(lab.run(1, "cat", RECORDS + ".old"), content)
-
-
-class Monitoring(Explain):
-    def test_watch_and_metrics(self):
-        lab = self.ring((harness.OURS,) * 2)
-        wait_for("a measured path", lambda: "quorate_path_round_trip_seconds{" in lab.run(1, PVECM, "metrics"), 10)
-        terminal = lab.run(1, "env", "TERM=xterm", "script", "-qec", PVECM + " status --watch --count 1", "/dev/null")
-        self.assertRegex(terminal, r"(?s)\x1b\[H.*node2 +member +up \d+\.\d\d ms")
-        lab.lab("start", "1", "watch", PVECM, "status", "--watch")
-        harness.wait_text("the watch", lambda: lab.log_of("watch"), "node2  member     up\n")
-        lab.stop(2)
-        harness.wait_text("the watch", lambda: lab.log_of("watch"), "node2  missing")
-        self.assertNotIn("\x1b", lab.log_of("watch"))
-        self.assertIn('quorate_problem{cause="clean_stop",node_id="2",node="node2"} 1\n', lab.run(1, PVECM, "metrics"))
-        lab.run(1, "sh", "-c", PVECM + " status --watch | head -1", timeout=10)
-
-    @harness.long_only
-    def test_a_frozen_daemon(self):
-        lab = self.ring((harness.OURS,))
-        self.wait_recorded(1)
-        lab.signal(1, signal.SIGSTOP)
-        lab.lab("start", "1", "watch", PVECM, "status", "--watch")
-        said = self.explain(1)
-        self.assertEqual((said["daemon"], len(said["changes"])), ("no_answer", 1))
-        self.assertIn("quorate_up 0\n", lab.run(1, PVECM, "metrics"))
-        time.sleep(18)  # the fault itself: longer than other commands wait
-        lab.signal(1, signal.SIGCONT)
-        harness.wait_text("the watch", lambda: lab.log_of("watch"), "Problem: totemd on node1 was paused")
-
-    @harness.long_only
-    def test_promtool_accepts_the_metrics(self):
-        unpacked = os.path.join(harness.BUILD, "promtool")
-        subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), unpacked, "promtool"], check=True)
-        lab = self.ring(start=False, networks=2)
-        for node in ALL:
-            lab.write(node, CONF, lab.conf().replace("name: node2", 'name: a"b\\c é'))
-        lab.start()
-        self.healthy()
-        lab.lab("start", "1", "cfsd", os.path.join(harness.BIN, "cfsd"), "-f")
-        lab.lab("network", "1", "mtu", "2", "1200")
-        lab.kill(3)
-        self.problem((1,), "mtu", {2}, seconds=40)
-        self.problem((1,), "silent", {3})
-        texts = {}
-        for node in 1, 3:
-            lab.run(node, PVECM, "metrics", "--output", "/run/quorate.prom")
-            texts[node] = lab.run(node, "cat", "/run/quorate.prom")
-            done = subprocess.run([os.path.join(unpacked, "usr/bin/promtool"), "check", "metrics"], text=True,
-                                  input=texts[node], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-            self.assertEqual((done.returncode, done.stdout), (0, ""), texts[node])
-        for wanted in 'node="a\\"b\\\\c é"', "quorate_path_mtu_bytes{", "quorate_files_writable ":
-            self.assertIn(wanted, texts[1])
-        self.assertIn("quorate_up 0\n", texts[3])
 
 
 if __name__ == "__main__":

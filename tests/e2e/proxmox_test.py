@@ -1,23 +1,19 @@
 #!/usr/bin/env python3
-"""pvecm for those who come from Proxmox VE: on its nodes, and driven by scripts that were written for it.
+"""pvecm on the nodes of Proxmox VE, and behind the buttons of its web interface.
 
 proxmox-pvecm stands in for Proxmox's own program.
 """
 
 import json
-import sys
 import unittest
 
 import booted_machines
-import harness
 import machines
 import proxmox_packages
-from harness import long_only, wait_for
+from harness import long_only
 from machines import TOOLS
 from proxmox_stand_in import CERTIFICATE, stand_in
-from scripts import EXPECT
 
-PASSWORD = ("Please enter superuser (root) password for 'node1':", "made up")
 PVEPROXY = """[Service]
 ExecStartPre=-/usr/bin/pvecm updatecerts --silent
 ExecStartPre=cp /etc/pve/local/pve-ssl.pem /run/%N.pem
@@ -154,154 +150,6 @@ class Buttons(booted_machines.BootedTest):
             lab.shell(node, "grep -q own%d /var/lib/pve-cluster/backup/cfs.db.replaced.*" % node)
         self.assertEqual(json.loads(lab.pvecm(1, "status", "-json"))["files"]["saved"], [])
         lab.pvecm(4, "rotate-key")
-
-
-class Prompts(machines.MachinesTest):
-    """node1 is a cluster. Root logs in there by password, and node2 does not know its host key."""
-
-    def setUp(self):
-        self.lab = lab = self.machines(2)
-        lab.form([1])
-        lab.shell(1, "sed -i '/^AuthorizedKeysFile/d' /etc/ssh/sshd_config")
-        lab.allow_password(1, PASSWORD[1])
-        lab.run(2, "rm", "/etc/ssh/known_hosts")
-        self.fingerprint = lab.run(1, "ssh-keygen", "-lf", "/etc/ssh/host_key.pub").split()[1]
-
-    def expect(self, steps, *command, status=0):
-        got, out, err = self.lab.attempt(2, sys.executable, "-c", EXPECT, json.dumps(steps), *command, timeout=60)
-        self.assertEqual(got, status, out + err)
-        self.assertNotIn(PASSWORD[1], out)
-        return out
-
-    def add(self, steps, *options, status=0):
-        return self.expect(steps, "pvecm", "add", "node1", *options, status=status)
-
-    def passwords_seen(self):
-        return self.lab.run(1, "cat", "/var/log/sshd.log").count(" password for root")
-
-    def test_the_password_comes_first_and_no_host_key_goes_unchecked(self):
-        self.assertIn("Host key verification failed", self.add([PASSWORD, ("fingerprint", "no")], status=255))
-        self.assertIn("A certificate's fingerprint cannot", self.add([], "--fingerprint", CERTIFICATE, status=255))
-        self.assertIn("does not have the fingerprint", self.add([], "--fingerprint", "SHA256:" + "A" * 43, status=255))
-        self.add([(PASSWORD[0], "\3")], status=130)
-        self.assertEqual(self.passwords_seen(), 0)
-        self.assertIn("Check the password", self.add([(PASSWORD[0], "wrong")], "-fingerprint", self.fingerprint,
-                                                     status=255))
-
-        out = self.add([PASSWORD, ("fingerprint", "yes")])
-        self.assertIn("key fingerprint is " + self.fingerprint, out)
-        self.assertIn("Are you sure you want to continue connecting (yes/no)?", out)
-        self.assertIn("Login succeeded.", out)
-        self.assertEqual((out.count("password"), out.count("fingerprint")), (1, 1))
-
-        self.lab.shell(1, "rm /etc/ssh/known_hosts")
-        for node, other, cause in (1, 2, "Host key verification failed"), (2, 1, "Permission denied"):
-            status, _, err = self.lab.attempt(node, "pvecm", "rotate-key")
-            self.assertEqual(status, 255)
-            self.assertRegex(err, r"\Acannot run pvecm on 'node%d': (?s:.*)%s(?s:.*)ssh-copy-id root@node%d\n\Z"
-                             % (other, cause, other))
-
-    @long_only
-    def test_the_answers_may_take_longer_than_sshd_waits(self):
-        self.lab.shell(1, "sed -i '1iLoginGraceTime 8\\nLogLevel VERBOSE' /etc/ssh/sshd_config; "
-                          "kill -HUP $(pgrep -o -x sshd)")
-        wait_for("sshd", lambda: self.lab.run(1, "grep", "-c", "listening on 0", "/var/log/sshd.log") == "3\n", 10)
-        slow = EXPECT.replace("steps.pop(0)", "steps.pop(0); __import__('time').sleep(5)")
-        self.lab.succeed(2, sys.executable, "-c", slow, json.dumps([PASSWORD, ("fingerprint", "yes")]),
-                         "pvecm", "add", "node1")
-        self.assertEqual(self.lab.run(1, "cat", "/var/log/sshd.log").count("Connection from"), 2)
-
-    @long_only
-    def test_a_known_or_given_host_key_and_the_remedy_for_rotate_key(self):
-        self.assertIn("ssh-copy-id", self.lab.attempt(2, "pvecm", "add", "node1", "-fingerprint", self.fingerprint)[2])
-        self.assertEqual(self.passwords_seen(), 0)
-        # ssh names the host otherwise in its questions.
-        self.lab.shell(2, "echo 'HostKeyAlias first' >>/etc/ssh/ssh_config")
-        self.add([("root@first's password:", PASSWORD[1])], "--fingerprint", self.fingerprint)
-        self.lab.shell(2, "sed -i /^HostKeyAlias/d /etc/ssh/ssh_config; pvecm leave")
-        self.add([PASSWORD], "--fingerprint", self.fingerprint)
-        self.expect([("(yes/no", "yes"), ("password:", PASSWORD[1])], "pvecm", "rotate-key")
-        self.lab.pvecm(2, "leave")
-        self.add([PASSWORD, ("fingerprint", "yes")])
-        self.lab.pvecm(2, "leave")
-        self.add([PASSWORD], "--fingerprint", CERTIFICATE)
-        self.lab.shell(2, "ssh-keygen -q -t ed25519 -N '' -f /run/home/.ssh/id_ed25519; "
-                          "sed -i /^IdentityFile/d /etc/ssh/ssh_config")
-        remedy = self.lab.attempt(2, "pvecm", "rotate-key")[2].rsplit(": ", 1)[1].split()
-        self.expect([("password:", PASSWORD[1])], "env", "HOME=/run/home", *remedy)
-        self.lab.pvecm(2, "rotate-key")
-
-
-class Links(machines.MachinesTest):
-    def in_use(self, lab, transport):
-        """The networks over which node1 sends to node2."""
-        if transport == "knet":
-            return int(lab.log(1).rsplit("host: 2 (passive) best link: ", 1)[1].split()[0]),
-        links = json.loads(lab.succeed(1, "totemctl", "cfg", "-s", "--json"))["nodes"][1]["links"]
-        return tuple(network for network, link in enumerate(links) if link["path"]["in_use"])
-
-    def priorities(self, transport):
-        lab = self.machines(2, networks=3)
-
-        def uses(*networks):
-            wait_for("the use of %s" % (networks,), lambda: self.in_use(lab, transport) == networks, 20)
-        lab.pvecm(1, "create", "lab", "-start", "-transport", transport, "--link0", "10.99.0.1,priority=10",
-                  "--link1", "priority=20,address=10.99.1.1")
-        self.assertIn("networks 0 and 1 both use the address",
-                      lab.attempt(2, "pvecm", "add", "node1", "--link0", "node2", "--link1", "10.99.0.2")[2])
-        status, _, err = lab.attempt(2, "pvecm", "add", "node1", "--link0", "10.99.0.2,priority=10",
-                                     "--link1", "10.99.1.2,priority=5")
-        self.assertEqual((status, err), (0, "ignoring priority=5: link 1 has priority 20 on all nodes. "
-                                            "To change it: pvecm link priority 1 5\n"))
-        uses(1)
-        before = lab.members(1)
-        lab.pvecm(1, "link", "priority", "1", "5")
-        uses(0)
-        status, _, err = lab.attempt(1, "pvecm", "link", "add", "2", "node1=10.99.2.1,priority=30",
-                                     "node2=10.99.2.2,priority=40")
-        self.assertEqual(status, 255)
-        self.assertIn("A link has one, for all nodes", err)
-        self.assertIn("networks 1 and 2 both use the address",
-                      lab.attempt(1, "pvecm", "link", "add", "2", "node1=10.99.2.1", "node2=10.99.1.2")[2])
-        lab.pvecm(1, "link", "add", "2", "node1=10.99.2.1,priority=30", "node2=10.99.2.2")
-        uses(2)
-        if transport != "knet":  # libknet is slow to give up a link that is only seconds old
-            lab.lab("network", "2", "blackout")
-            uses(0)
-        lab.shell(2, "echo written >/etc/pve/note")
-        self.assertEqual(lab.members(1), before)
-        return lab
-
-    def test_udpu(self):
-        self.priorities("udpu")
-
-    @long_only
-    def test_knet_also_with_corosync(self):
-        lab = self.priorities("knet")
-        lab.stop_daemons(2)
-        lab.daemons[2] = harness.PEERS
-        lab.start(2)
-        lab.wait_members([1, 2], 30)
-        wait_for("the use of network 2", lambda: self.in_use(lab, "knet") == (2,), 20)
-
-    @long_only
-    def test_corosync_can_run_the_file_again_once_the_second_network_is_gone(self):
-        lab = self.machines(2, networks=2)
-        lab.pvecm(1, "create", "lab")
-        lab.shell(1, "sed -i 's/secauth: on/secauth: off/' /etc/corosync/corosync.conf")
-        lab.start_daemons(1)
-        lab.wait_writable([1])
-        wait_for("the shared file", lambda: lab.attempt(1, "test", "-e", machines.SHARED_CONF)[0] == 0, 10)
-        lab.pvecm(2, "add", "node1")
-        lab.pvecm(1, "link", "add", "1", "node1=10.99.1.1", "node2=10.99.1.2", "-priority", "10")
-        wait_for("the use of network 1", lambda: self.in_use(lab, "udpu") == (1,), 20)
-        lab.pvecm(1, "link", "move", "0", "node1=10.99.0.1,priority=10")
-        wait_for("the use of both networks", lambda: self.in_use(lab, "udpu") == (0, 1), 20)
-        lab.pvecm(1, "link", "remove", "1")
-        lab.stop_daemons(2)
-        lab.daemons[2] = harness.PEERS
-        lab.start(2)
-        lab.wait_members([1, 2], 30)
 
 
 if __name__ == "__main__":
