@@ -2,6 +2,8 @@
 //
 // Breaks are measured by the times of contact, not by when news of it arrives. Gossip is rounded,
 // so it can bring a slightly newer time in every round of a break.
+//
+// docs/internals/link-layer.md has a table of the states and their transitions.
 #pragma once
 
 #include <cstdint>
@@ -41,16 +43,29 @@ class Steadiness {
         return trip_ ? std::optional(now - contact_at_ - last_trip_) : std::nullopt;
     }
     // Its breaks have starved the ring, and it has not made up for that yet.
-    [[nodiscard]] bool unsteady() const { return owed_ > Duration{}; }
+    [[nodiscard]] bool unsteady() const { return state_ >= State::kQuarantined; }
     [[nodiscard]] Instant returned_at() const { return returned_at_; }
     [[nodiscard]] Duration trip() const { return trip_.value_or(Duration{}); }
 
   private:
+    enum class State : std::uint8_t {
+        kSteady,       // no break is blamed on the peer
+        kSuspect,      // breaks are blamed on it, and no ring has served since
+        kQuarantined,  // it is kept out, and no ring has served without it yet
+        kProbation,    // it is kept out while the others work, until it has paid what it owes
+    };
+
+    void on_served();
+    void on_blamed(Instant now, const Round& round, const Timing& timing);
+    void on_unblamed(const Round& round);
+    void release();
+
+    State state_ = State::kSteady;
     Instant served_at_{};
-    Duration blamed_{};      // the time of its breaks since `served_at_`
-    Instant broke_at_{};     // the last contact before the first of them
-    Duration owed_{};        // the time of contact that ends its quarantine
-    Instant unsteady_at_{};  // when that quarantine began
+    Duration blamed_{};         // the time of its breaks since `served_at_`; 0 in kSteady
+    Instant broke_at_{};        // the last contact before the first of them
+    Duration owed_{};           // in quarantine: the time of contact that ends it
+    Instant quarantined_at_{};  // when that began
     Instant contact_at_{};
     Instant returned_at_{};         // the end of the last break
     std::optional<Duration> trip_;  // the shortest of the recent round trips
