@@ -72,5 +72,9 @@ class StateOf905b27dc(ReleasedState):
         self.assertLess(before, records())
 
 
+class StateOf98900dc7(StateOf905b27dc):
+    FIXTURE, VERSION = DATA + "/release_98900dc7", 37
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -272,5 +272,9 @@ class UnderProxmoxLoadFrom905b27dc(UnderProxmoxLoad):
     RELEASE = "905b27dc"
 
 
+class UnderProxmoxLoadFrom98900dc7(UnderProxmoxLoad):
+    RELEASE = "98900dc7"
+
+
 if __name__ == "__main__":
     unittest.main()
