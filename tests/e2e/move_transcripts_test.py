@@ -1,0 +1,162 @@
+#!/usr/bin/env python3
+"""quorate-move prints and calls what tests/data/move_transcripts says, also when a call fails.
+
+With QUORATE_RECORD=1, this writes the transcripts anew. Read their diff before you commit them.
+"""
+
+import difflib
+import os
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+import move_lab
+from move_lab import PROXMOX
+
+TRANSCRIPTS = pathlib.Path(__file__).resolve().parents[1] / "data/move_transcripts"
+CALL = re.compile(r"    node\d\$ ")
+CFSD = (*PROXMOX, "cfsd")
+PACEMAKER = ("corosync", "corosync-qdevice", "pacemaker", "quorate-notify")
+KEPT = "/var/lib/quorate-move/usr/sbin/quorate-move"
+
+
+def shortened(lines, first):
+    """`lines`, with numbers in place of the stretches that they share with `first`."""
+    for kind, begin, end, own_begin, own_end in difflib.SequenceMatcher(None, first, lines, False).get_opcodes():
+        if kind == "equal" and end - begin > 2:
+            yield "[lines %d to %d]" % (begin + 2, end + 1)
+        else:
+            yield from lines[own_begin:own_end]
+
+
+class Transcripts(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.addClassCleanup(subprocess.run, ["umount", "--lazy", directory], check=True)
+        cls.lab = move_lab.Lab(pathlib.Path(directory))
+
+    def setUp(self):
+        self.lines = []
+
+    def play(self, title, command, **faults):
+        lines = self.lab.run(command, **faults)
+        self.lines += ["#### %s: %s" % (title, command), *lines, ""]
+        return lines
+
+    def fail_each_call(self, title, prepare, only="", after=""):
+        """Plays the command that `prepare` returns, and again with a failure of each call that matches `only`."""
+        first = self.play(title, prepare())
+        calls = list(enumerate(filter(CALL.match, first), 1))
+        calls = calls[next(number for number, call in calls if after in call) if after else 0:]
+        for number, call in calls:
+            if re.search(only, call):
+                self.lines += ["#### If call %d fails" % number,
+                               *shortened(self.lab.run(prepare(), fail=number), first), ""]
+
+    def compare(self):
+        file, text = TRANSCRIPTS / (self.id().split(".test_")[1] + ".txt"), "\n".join(self.lines)
+        self.assertNotRegex(text, "unbound variable|command not found")
+        if os.environ.get("QUORATE_RECORD") == "1":
+            file.write_text(text)
+        if text != file.read_text():
+            self.fail("\n".join(difflib.unified_diff(file.read_text().split("\n"), self.lines, str(file), "now",
+                                                     lineterm="")))
+
+    def install(self, new="quorate 1", options="", **cluster):
+        self.lab.cluster(**cluster)
+        return self.lab.install_command(new) + options
+
+    def beside_pmxcfs(self, **cluster):
+        """A cluster with the package quorate, in which pmxcfs still serves /etc/pve."""
+        command = self.install(options=" --cfsd", package="quorate 1", **cluster)
+        self.lab.keep_pmxcfs()
+        return command
+
+    def back(self, **cluster):
+        self.lab.cluster(**{"package": "quorate 1", "units": CFSD, **cluster})
+        return "quorate-move back"
+
+    def test_install(self):
+        self.fail_each_call("One node", lambda: self.install(count=1))
+        self.compare()
+
+    def test_install_under_pacemaker(self):
+        self.fail_each_call("One node", lambda: self.install("quorate-totemd 1", count=1, units=PACEMAKER),
+                            only="crm_|notify|standby|pacemaker|qdevice")
+        self.compare()
+
+    def test_install_with_cfsd(self):
+        self.fail_each_call("Two nodes that have the package", self.beside_pmxcfs, only="node2")
+        self.compare()
+
+    def test_install_with_cfsd_without_a_node(self):
+        def prepare():
+            command = self.beside_pmxcfs(count=3, device=False)
+            self.lab.switch_off("node3")
+            return command + " --without node3"
+        self.fail_each_call("Three nodes that have the package", prepare, only="node2.*key|cfgtool|expected")
+        self.compare()
+
+    def test_back(self):
+        self.fail_each_call("One node", lambda: self.back(count=1))
+        self.compare()
+
+    def test_rollback(self):
+        self.fail_each_call("The new totemd gets no link", lambda: self.install("quorate 1+linkless", count=1),
+                            after="systemctl start corosync")
+        self.compare()
+
+    def test_rollback_of_an_upgrade(self):
+        command = self.install("quorate 2+dead", package="quorate 1", units=CFSD)
+        self.play("Two nodes, and the new totemd does not start", command)
+        self.play("A package for another Debian", self.lab.install_command("quorate 2+unfit"))
+        self.play("A better package", self.lab.install_command("quorate 2"))
+        self.compare()
+
+    def test_two_nodes_there_and_back(self):
+        command = self.install(options=" --cfsd", device=False)
+        self.play("Quorum needs both", command.split()[0] + " check")
+        self.play("There", command)
+        self.play("Back", "quorate-move back")
+        self.compare()
+
+    def test_repeats(self):
+        command = self.install()
+        self.play("node2 can be neither moved nor put back", command,
+                  event="! lab_at 'node2$ apt-get install --fix-broken'")
+        self.play("The repeat cannot stop HA", command, event="! lab_at 'node2$ systemctl stop'")
+        self.play("The next repeat", command)
+        self.play("The last step of the way back is killed", "quorate-move back",
+                  event="! lab_at 'node1$ systemctl start corosync' || lab_kill_step")
+        self.play("The repeat", KEPT + " back")
+        self.compare()
+
+    def test_a_node_goes_off(self):
+        self.play("In the turn of another", self.install(), event="! lab_at 'node1$ dpkg' || lab_switch_off node2")
+        self.play("In its own turn", self.install(),
+                  event="! lab_at 'node2$ dpkg' || { lab_switch_off node2; lab_kill_step; }")
+        self.compare()
+
+    def test_a_node_that_was_off(self):
+        command = self.beside_pmxcfs(count=3, device=False)
+        self.lab.switch_off("node3")
+        self.lab.run(command + " --without node3")
+        self.play("The way back restores the key", "quorate-move to-pmxcfs --without node3")
+        self.beside_pmxcfs(count=3, device=False)
+        self.lab.move_without_node1()
+        self.play("This node was off during the move to cfsd", command + " --local")
+        self.compare()
+
+    def test_to_knet(self):
+        self.lab.cluster(package="quorate-totemd 1", units=["corosync"], transport="udpu")
+        self.play("corosync cannot run this cluster", "quorate-move back")
+        self.play("The remedy", "quorate-move to-knet")
+        self.compare()
+
+
+if __name__ == "__main__":
+    move_lab.enter_namespaces()
+    unittest.main()
