@@ -1,7 +1,7 @@
-# shellcheck shell=bash disable=SC2034,SC2154 # the parts of quorate-move share their variables
+# shellcheck shell=bash source=packaging/move/variables.sh
 # The checks before a change, and the command `check`. They collect problems, which stop the command, and notes.
+. /dev/null # shows shellcheck the shared variables
 
-problems=()
 problem() { problems+=("$*"); }
 
 notes=()
@@ -68,21 +68,6 @@ ask_nodes() { # ask_nodes FUNCTION [ARGUMENT...]: each failure is a problem
         problem "$node: $(<"$work/answer-$node")"
     done
     return 1
-}
-
-configured_paths() { sed -nE "s/^\s*$1\s*:\s*(.*\S)\s*$/\1/p" "$conf"; }
-
-# The files that totemd -t looks at, and the directories of its logs without their contents.
-ring_files() {
-    local path members=()
-    for path in /etc/corosync /var/lib/corosync "$(cmap totem.keyfile)" "$(configured_paths state_dir | tail -n 1)"; do
-        [[ ! -e $path ]] || members+=(--add-file="${path#/}")
-    done
-    while read -r path; do
-        path=${path%/*}
-        [[ ! -d $path ]] || members+=(--no-recursion --add-file="${path#/}")
-    done < <(configured_paths logfile)
-    tar -C / -c -f - --dereference --exclude='fdata*' --exclude='core*' "${members[@]}"
 }
 
 # A stock node lacks some of totemd's libraries. They are unpacked for the check, not installed.

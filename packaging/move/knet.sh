@@ -1,15 +1,6 @@
-# shellcheck shell=bash disable=SC2034,SC2154 # the parts of quorate-move share their variables
+# shellcheck shell=bash source=packaging/move/variables.sh
 # The command `to-knet`: changes the transport, so that corosync can run the cluster.
-
-install_new_conf() { # install_new_conf TEXT
-    [[ $(<"$conf") != "$1" ]] || return 0
-    cp -p "$conf" "$conf.knet" && echo "$1" >"$conf.knet" && sync "$conf.knet" && mv "$conf.knet" "$conf"
-}
-
-restart_ring() {
-    systemctl restart corosync || return
-    within 60 bounded corosync-quorumtool -s >/dev/null || { echo "no quorum after 60 s" && return 1; }
-}
+. /dev/null # shows shellcheck the shared variables
 
 # This node's file with transport knet and the next version, and without the options of udp and udpu.
 knet_conf() {

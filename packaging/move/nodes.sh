@@ -1,11 +1,7 @@
-# shellcheck shell=bash disable=SC2034,SC2154 # the parts of quorate-move share their variables
+# shellcheck shell=bash source=packaging/move/variables.sh
 # Finds the nodes, logs in to them, and runs functions there. A node needs nothing of Quorate for that, since every
-# call brings all functions along.
-
-nodes=()  # those that take part; the first is this one
-absent=() # those that --without leaves out
-declare -A ring_addresses=() # of each other node
-declare -A address=()        # of each other node, for ssh
+# call brings the functions of node/ along.
+. /dev/null # shows shellcheck the shared variables
 
 # Prints the name and the addresses of each node of corosync.conf.
 listed_nodes() {
@@ -136,7 +132,6 @@ connect_all() {
     done
     nodes=("${reached[@]}")
 }
-unreached=()
 
 disconnect() {
     local node
@@ -156,12 +151,6 @@ run_on() { # run_on NODE TEXT
     fi
 }
 
-definitions() {
-    declare -p LC_ALL PATH conf control state log run_lock step_lock "${!pmxcfs_@}"
-    echo 'set -o pipefail; shopt -s extglob; umask 022; cd /'
-    declare -f
-}
-
 on() { # on NODE FUNCTION [ARGUMENT...]
     { definitions && echo "{ $(printf '%q ' "${@:2}") </dev/null; }"; } | run_on "$1" 'exec bash'
 }
@@ -173,7 +162,7 @@ showing_time() { # showing_time TEXT COMMAND...
     local ticker status
     exec {ticker}> >(
         began=$SECONDS
-        while read -r -t $tick_seconds; (($? > 128)); do
+        while read -r -t "$tick_seconds"; (($? > 128)); do
             printf '%s, %d:%02d so far\n' "$1" $(((SECONDS - began) / 60)) $(((SECONDS - began) % 60)) 2>/dev/null
         done
     )
@@ -208,8 +197,6 @@ everywhere() { # everywhere on|step|FUNCTION [ARGUMENT...]
     done
     ((${#failed[@]} == 0))
 }
-
-run_lock=/run/quorate-move.lock step_lock=/run/quorate-move.step
 
 # Keeps other runs off the node while this one lives, and waits for a step that an interrupted run has left there.
 lock() { # lock NODE

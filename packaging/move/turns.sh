@@ -1,92 +1,6 @@
-# shellcheck shell=bash disable=SC2034,SC2154 # the parts of quorate-move share their variables
+# shellcheck shell=bash source=packaging/move/variables.sh
 # The commands `install` and `back`: each node takes its turn at exchanging the package.
-
-# ---- on a node -------------------------------------------------------------------------------------
-
-# They stop with the ring daemon. The package starts them again, but not after a power cut.
-ring_units() { echo corosync corosync-qdevice pacemaker; }
-
-# HA says what the turn does with Proxmox's HA on this node: leave, stop, or restart (stop it, and start it afterwards).
-pause_node() { # pause_node HA
-    { [[ $1 == leave ]] || stop_ha; } && enter_standby && no_lockspace_is_in_use
-}
-resume_node() { leave_standby && { [[ $1 != restart ]] || start_ha; }; }
-
-# The ring has to hold for a few seconds.
-holds() { # holds SOUNDNESS
-    local ring
-    ring=$(ring_id)
-    lack=$(is_as_sound_as "$1") || return
-    [[ $ring ]] || return 0
-    lack="its ring does not hold"
-    sleep 3 && [[ $(ring_id) == "$ring" ]] && lack=$(is_as_sound_as "$1")
-}
-
-wait_until_sound() { # wait_until_sound SOUNDNESS
-    local lack members
-    read -r _ members _ <<<"$1"
-    echo "waiting for its vote and a sound ring"
-    within $((60 + 2 * members)) holds "$1" || { echo "after a minute, $lack" && return 1; }
-}
-
-exchange() { # exchange TARGET
-    local unit
-    for unit in $(ring_units); do
-        ! runs "$unit" || note "stopped.$unit" || return
-    done
-    # shellcheck disable=SC2046
-    exchange_package "$1" && start_units $(ring_units)
-}
-
-# Whether this node is in a quorate cluster that has lost another node or the device. The package is not at fault then,
-# and a second restart of the ring daemon could take quorum from the others.
-cluster_has_shrunk() { # cluster_has_shrunk SOUNDNESS
-    local quorate members votes members_before votes_before
-    read -r _ members_before votes_before _ <<<"$1"
-    read -r quorate members votes _ <<<"$(soundness)"
-    ((quorate && (members < members_before || votes < votes_before)))
-}
-
-put_back() { # put_back SOUNDNESS HA
-    [[ -e $state/previous.deb ]] || return 4
-    echo "putting $(dpkg-deb --show "$state/previous.deb" | tr '\t' ' ') back"
-    pause_node "$2" && exchange "$state/previous.deb" || return 4
-    { wait_until_sound "$1" || cluster_has_shrunk "$1"; } && resume_node "$2" || return 3
-    return 1
-}
-
-exchange_or_put_back() { # the arguments of take_turn, and whether the turn was interrupted before
-    # The pause can take minutes, in which another node may have left.
-    if ! pause_node "$4" || { [[ $5 == no ]] && ! is_as_sound_as "$3"; }; then
-        [[ $5 == no ]] || return 4
-        resume_node "$4" || return 3
-        return 1
-    fi
-    echo "installing $2"
-    if exchange "$1"; then
-        wait_until_sound "$3" && resume_node "$4" && return
-        if cluster_has_shrunk "$3"; then
-            resume_node "$4"
-            return 2
-        fi
-    fi
-    runs corosync || journalctl --quiet --no-pager -u corosync -u totemd -n 8
-    put_back "$3" "$4"
-}
-
-# Exit status 0: the node has the package. 1: it is as it was. 2: it has the package, but the cluster has shrunk.
-# 3: it has its previous package, but is not as it was. 4: its turn is unfinished.
-take_turn() { # take_turn TARGET NAME SOUNDNESS HA
-    local repeated=no status
-    [[ ! -e $state/unfinished ]] || repeated=yes
-    echo "== $(date '+%F %T'): $2" >>"$log"
-    note unfinished "$3" || return 1
-    exchange_or_put_back "$@" $repeated
-    status=$?
-    ((status == 4)) || rm -f "$state"/{unfinished,*.deb}
-    ((status != 0)) || echo "done"
-    return $status
-}
+. /dev/null # shows shellcheck the shared variables
 
 # ---- the plan --------------------------------------------------------------------------------------
 
@@ -264,21 +178,25 @@ take_turns() {
         echo "$node: turn $number of ${#turns[@]}"
         step "$node" take_turn "$target" "$package${version:+ $version}" "${bar[$node]}" "$(ha_during_turn "$node")"
         case $? in
-            0) after_turn "$node" ;;
-            1)
+            "$turn_done") after_turn "$node" ;;
+            "$turn_undone")
                 ! all_are_sound || files_are_mixed || start_ha_everywhere
                 stop_here "$node could not take $package, and is as it was. The cluster can stay like this. See $log" \
                     "there, fix the cause, and run this again."
                 ;;
-            2)
+            "$turn_cluster_shrunk")
                 [[ $ha_is_stopped == no ]] || ! everywhere step start_ha || ha_is_stopped=no
                 stop_here "$node has $package, but another node or the quorum device has left meanwhile. Bring that" \
                     "back, and run this again."
                 ;;
-            3) stop_here "$node has its previous package, but is not back in service. Another node may have failed." \
-                "See $log there, fix the cause, and run this again." ;;
-            4) stop_here "$node could not take $package, and could not be put back. See $log there, fix the cause," \
-                "and run this again." ;;
+            "$turn_out_of_service")
+                stop_here "$node has its previous package, but is not back in service. Another node may have failed." \
+                    "See $log there, fix the cause, and run this again."
+                ;;
+            "$turn_unfinished")
+                stop_here "$node could not take $package, and could not be put back. See $log there, fix the cause," \
+                    "and run this again."
+                ;;
             *) stop_here "The connection to $node was lost during its turn. Run this again once it answers." ;;
         esac
     done
@@ -288,8 +206,6 @@ take_turns() {
 prepare_nodes() {
     everywhere prepare_node || die "${failed[*]} could not fetch the packages, so nothing was changed."
 }
-
-forget_move() { rm -rf "${state:?}"/{*.deb,usr,switching} && { rmdir "$state" 2>/dev/null || true; }; }
 
 install_package() {
     [[ $with_cfsd == no || $package == quorate ]] || die "--cfsd needs the package quorate, and this is $package"

@@ -12,7 +12,7 @@ namespace pvecm::guests {
 // The start of the name of a file that a join has written, but not yet renamed.
 inline constexpr std::string_view kStagedPrefix = ".joining";
 
-// Whether Proxmox VE or the cluster makes the file anew. packaging/move/files.sh has this list too.
+// Whether Proxmox VE or the cluster makes the file anew, as in packaging/move/node/files.sh.
 [[nodiscard]] bool is_generated(const std::string& path);
 // What a file of the whole datacenter is for, such as "HA". Empty for any other file.
 [[nodiscard]] std::string_view purpose_of(const std::string& path);

@@ -124,6 +124,7 @@ add_test(NAME apt_hook COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}
 add_test(NAME failover_forecast COMMAND ${CMAKE_COMMAND} -E env QUORATE_BUILD=${CMAKE_BINARY_DIR}
     ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/failover_forecast_test.py -v)
 add_test(NAME move_notes COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_notes_test.py -v)
+add_test(NAME move_sides COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/move_sides_test.py -v)
 add_test(NAME move_transcripts COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/move_transcripts_test.py -v)
 set_tests_properties(move_transcripts PROPERTIES SKIP_RETURN_CODE 77)
 foreach(judge traces frames twin_judge)
@@ -138,6 +139,6 @@ add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test
 quorate_test_needing(planted_lint lint ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v)
 # These need nothing built.
 set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer first_steps release planted_lint apt_hook move_notes move_decisions
-    move_transcripts bench_built plain_cmake PROPERTIES LABELS standalone)
+    move_sides move_transcripts bench_built plain_cmake PROPERTIES LABELS standalone)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})

@@ -23,7 +23,7 @@ class AptHook(unittest.TestCase):
         (self.root / "var/cache").mkdir(parents=True)
         self.write("hook", (PACKAGING / "scripts/apt-hook").read_text())
         self.write("usr/share/quorate/functions", (PACKAGING / "debian/functions").read_text())
-        self.write("usr/share/quorate/move/way-back.sh", (PACKAGING / "move/way-back.sh").read_text())
+        self.write("usr/share/quorate/move/node/way-back.sh", (PACKAGING / "move/node/way-back.sh").read_text())
         if config:
             self.write("etc/corosync/corosync.conf", config)
         self.write("new/DEBIAN/control", f"Package: {package}\nVersion: 9\nArchitecture: all\n"

@@ -10,7 +10,8 @@ import unittest
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 HOST = """
 set -uo pipefail
-for part in packaging/move/*.sh; do . <(sed "s|/etc/pve|$1|g" "$part"); done
+. packaging/move/node.sh
+for part in packaging/move/{node/*,!(node)}.sh; do . <(sed "s|/etc/pve|$1|g" "$part"); done
 state=$1 work=$1 payload=$1 conf=$1/corosync.conf command=install package=quorate only_this=no without=() nodes=(n1)
 bounded() { "$@" 2>/dev/null; }
 runs() { [[ $1 == pve-ha-* ]]; }

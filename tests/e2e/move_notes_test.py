@@ -12,7 +12,7 @@ NOTES = SOURCE / "tests/data/move_notes"
 SAVED = "/var/lib/pve-cluster/backup/files-before-cfsd-20261228T080000Z"
 HOST = """
 set -uo pipefail
-for part in facts files services; do . "packaging/move/$part.sh"; done
+. packaging/move/node.sh
 state=$1
 runs() { true; }
 pacemaker_is_online() { true; }

@@ -13,6 +13,7 @@ import tempfile
 import unittest
 
 import move_lab
+import move_scripts
 from move_lab import PROXMOX
 
 TRANSCRIPTS = pathlib.Path(__file__).resolve().parents[1] / "data/move_transcripts"
@@ -37,6 +38,14 @@ class Transcripts(unittest.TestCase):
         directory = cls.enterClassContext(tempfile.TemporaryDirectory())
         cls.addClassCleanup(subprocess.run, ["umount", "--lazy", directory], check=True)
         cls.lab = move_lab.Lab(pathlib.Path(directory))
+        cls.played = set()
+
+    @classmethod
+    def tearDownClass(cls):
+        """Each function that is sent has run on a node, and so under set -u."""
+        if cls.played == set(TRANSCRIPTS.glob("*.txt")):
+            idle = move_scripts.sent_functions().keys() - cls.lab.functions_run_on_nodes()
+            assert not idle, "no node has run these: " + " ".join(sorted(idle))
 
     def setUp(self):
         self.lines = []
@@ -59,6 +68,7 @@ class Transcripts(unittest.TestCase):
     def compare(self):
         file, text = TRANSCRIPTS / (self.id().split(".test_")[1] + ".txt"), "\n".join(self.lines)
         self.assertNotRegex(text, "unbound variable|command not found")
+        self.played.add(file)
         if os.environ.get("QUORATE_RECORD") == "1":
             file.write_text(text)
         if text != file.read_text():

@@ -1,5 +1,6 @@
-# shellcheck shell=bash disable=SC2034,SC2154 # the parts of quorate-move share their variables
+# shellcheck shell=bash source=packaging/move/node.sh
 # What apt and dpkg do on a node. TARGET is corosync, or the path of a package.
+. /dev/null # shows shellcheck the variables that a node is sent
 
 apt_install() { # apt_install TARGET [OPTION...]
     DEBIAN_FRONTEND=noninteractive APT_LISTCHANGES_FRONTEND=none apt-get install -y -q --reinstall --allow-downgrades \

@@ -1,5 +1,6 @@
-# shellcheck shell=bash
+# shellcheck shell=bash source=packaging/move/node.sh
 # Whether a corosync that is not installed yet can run this node's cluster. apt-hook uses this too.
+. /dev/null # shows shellcheck the variables that a node is sent
 
 # Prints the reason if corosync 3 cannot read the file as totemd does. It accepts some such files.
 needs_knet() {

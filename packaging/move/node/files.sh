@@ -1,0 +1,100 @@
+# shellcheck shell=bash source=packaging/move/node.sh
+# Exchanges the daemon that serves /etc/pve on this node.
+. /dev/null # shows shellcheck the variables that a node is sent
+
+restart_proxmox() {
+    local unit
+    for unit in pvedaemon pveproxy pvestatd; do
+        ! runs "$unit" || systemctl restart --no-block "$unit"
+    done
+}
+
+serve_with_pmxcfs() {
+    systemctl reset-failed cfsd 2>/dev/null # it counts as failed if its stop took too long
+    keep_pmxcfs && unlock_mount_point && systemctl daemon-reload && systemctl start pve-cluster
+}
+# This also starts the ring daemon, which a cluster of cfsd may have stopped because of pmxcfs.
+serve_with_cfsd() {
+    release_pmxcfs && systemctl daemon-reload || return
+    systemctl reset-failed corosync cfsd 2>/dev/null
+    systemctl --quiet enable --now cfsd
+}
+
+# A node that joins a working cluster of cfsd gets that cluster's files, and may have written its own before.
+save_own_files() {
+    local directory
+    directory=/var/lib/pve-cluster/backup/files-before-cfsd-$(date -u +%Y%m%dT%H%M%SZ)
+    (umask 077 && mkdir -p "${directory%/*}") && pvecm restore /var/lib/pve-cluster/config.db -to "$directory" >/dev/null &&
+        note saved-files "$directory"
+}
+
+# Proxmox VE makes these by itself. A node's own keys would break the logins and certificates of the whole cluster.
+is_generated() { # is_generated PATH
+    case $1 in
+        priv/lock/* | nodes/*/lrm_status* | ha/manager_status* | corosync.conf) ;;
+        authkey.pub* | priv/authkey.key | pve-www.key | pve-root-ca.pem | priv/pve-root-ca.*) ;;
+        nodes/*/pve-ssl.* | nodes/*/ssh_known_hosts | priv/known_hosts) ;;
+        *) return 1 ;;
+    esac
+}
+
+# Lists the saved files that /etc/pve does not have, those of guests first.
+list_dropped_files() {
+    [[ -e $state/saved-files ]] || return 0
+    local directory path moved guests=() others=()
+    directory=$(<"$state/saved-files")
+    while IFS= read -r -d '' path; do
+        ! is_generated "$path" || continue
+        ! cmp -s "$directory/$path" "/etc/pve/$path" || continue
+        if [[ $path == priv/authorized_keys ]]; then
+            ! grep -qsvxFf "/etc/pve/$path" "$directory/$path" ||
+                others+=("differs: $path (do not copy it, but append the lines that you need)")
+        elif [[ -e /etc/pve/$path ]]; then
+            others+=("differs: $path")
+        elif [[ $path != nodes/*/@(qemu-server|lxc)/*.conf ]]; then
+            others+=("missing: $path")
+        elif moved=$(compgen -G "/etc/pve/nodes/*/*/${path##*/}"); then
+            guests+=("missing: $path (the cluster has that id as ${moved#/etc/pve/})")
+        else
+            guests+=("missing: $path")
+        fi
+    done < <(find "$directory" -type f -printf '%P\0' | sort -z)
+    if ((${#guests[@]} + ${#others[@]})); then
+        echo "The cluster's files have replaced these, which are saved in $directory:"
+        printf '  %s\n' "${guests[@]}" "${others[@]}"
+        echo "Copy those that you need to /etc/pve. A guest in this list may still run on this node."
+    else
+        rm -rf "$directory"
+    fi
+    rm "$state/saved-files"
+}
+
+# Root's authorized_keys is in /etc/pve. So each of these two ends with one of the daemons running, whatever fails.
+switch_to_cfsd() { # switch_to_cfsd SAVES_OWN_FILES --import-pmxcfs|--ignore-pmxcfs
+    pmxcfs_is_kept || { systemctl start cfsd; return; }
+    echo "changing to cfsd"
+    systemctl stop pve-cluster && { [[ $1 == no ]] || save_own_files; } && cfsd "$2" && serve_with_cfsd &&
+        restart_proxmox && return
+    systemctl --quiet stop cfsd 2>/dev/null
+    rm -f "$state/saved-files"
+    serve_with_pmxcfs
+    return 1
+}
+switch_to_pmxcfs() {
+    ! pmxcfs_is_kept || { systemctl start pve-cluster; return; }
+    echo "changing to pmxcfs"
+    systemctl stop cfsd && cfsd --export-pmxcfs /var/lib/pve-cluster/config.db && serve_with_pmxcfs &&
+        restart_proxmox && return
+    systemctl stop pve-cluster
+    serve_with_cfsd
+    return 1
+}
+
+# A new cluster of cfsd waits for every node, unless the expected votes are lowered. They are raised again at once.
+start_without_absent_nodes() { # start_without_absent_nodes VOTES EXPECTED
+    within 5 files_are_writable && return
+    pvecm expected "$1" -yes >/dev/null && within 60 files_are_writable
+    local status=$?
+    (($1 == $2)) || pvecm expected "$2" -yes >/dev/null || return
+    return $status
+}
