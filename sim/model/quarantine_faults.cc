@@ -62,12 +62,17 @@ class SickNodes {
         kFreezes,
         kCrashes,
         kRebootMeanwhile,
+        kCrashLoop,
+        kLeaveLoop,
     };
-    static constexpr std::array kTroubles{
-        Trouble::kFlaps,      Trouble::kAimedFlaps,   Trouble::kTwoSick, Trouble::kLossyFlaps,
-        Trouble::kHeavyLoss,  Trouble::kLongTransfer, Trouble::kFlaps,   Trouble::kRebootMeanwhile,
-        Trouble::kAimedFlaps, Trouble::kFreezes,      Trouble::kLoss,    Trouble::kDelay,
-        Trouble::kNarrowLine, Trouble::kCrashes};
+    static constexpr std::array kTroubles{Trouble::kFlaps,      Trouble::kAimedFlaps,
+                                          Trouble::kTwoSick,    Trouble::kLossyFlaps,
+                                          Trouble::kHeavyLoss,  Trouble::kLongTransfer,
+                                          Trouble::kFlaps,      Trouble::kRebootMeanwhile,
+                                          Trouble::kAimedFlaps, Trouble::kFreezes,
+                                          Trouble::kLoss,       Trouble::kDelay,
+                                          Trouble::kNarrowLine, Trouble::kCrashes,
+                                          Trouble::kCrashLoop,  Trouble::kLeaveLoop};
 
     struct Rhythm {
         std::uint32_t down;  // both for scaled()
@@ -124,6 +129,11 @@ class SickNodes {
         return {draws_.between(2500, 9000), 300 + trip_ * count_of(sick_) * draws_.between(5, 30)};
     }
 
+    // The daemon is back before the others exclude it, and gone before a ring has done any work.
+    Rhythm restart_rhythm() {
+        return {draws_.between(100, 2500), 200 + trip_ * draws_.between(4, 12)};
+    }
+
     void add_trouble(Trouble trouble) {
         switch (trouble) {
             case Trouble::kAimedFlaps:
@@ -160,6 +170,10 @@ class SickNodes {
                 schedule_->push_back({from_ + scaled(draws_.between(10'000, 40'000)),
                                       scaled(any_time()), fault::Crash{sick_}});
                 return flap(sick_, aimed_rhythm());
+            case Trouble::kCrashLoop:
+                return repeat(fault::Crash{sick_}, restart_rhythm());
+            case Trouble::kLeaveLoop:
+                return repeat(fault::Leave{sick_}, restart_rhythm());
         }
     }
 

@@ -56,13 +56,56 @@ def flapping_line(latency, up, down=6, sides=([3], [1, 2])):
     return "nodes = %d\n" % sum(map(len, sides)) + faults % (line % 0, latency, line % 3, down, up + down)
 
 
+def distant_third_node(latency, *faults):
+    line = '{kind = "degrade", between = [[3], [1, 2]], at = "0s", latency = "%gms"}' % latency
+    return THREE + "fault = [%s]" % ", ".join([line, *faults])
+
+
+class Restarts(unittest.TestCase):
+    def play(self, seconds, fault):
+        """Node 2 restarts. Returns the longest gap of the others, and whether they have quarantined it."""
+        with booted(distant_third_node(40, '{nodes = 2, at = "3s", %s}' % fault), seconds) as lab:
+            lab.play(harness.now() + 1)
+            gap = max(lab.gap(1), lab.gap(3))
+            harness.record("restarts", fault, "gap %.1f s" % gap)
+            return gap, any("Node 2 is in quarantine" in lab.log_of("daemon%d" % node) for node in (1, 3))
+
+    def assert_loop_spares_the_others(self, fault):
+        gap, quarantined = self.play(110 if harness.FULL else 45, fault)
+        self.assertLessEqual(gap, 35)
+        self.assertTrue(quarantined)
+
+    def test_a_totemd_keeps_crashing(self):
+        self.assert_loop_spares_the_others('kind = "kill", for = "2s", every = "2500ms"')
+
+    @harness.long_only
+    def test_a_totemd_keeps_leaving(self):
+        self.assert_loop_spares_the_others('kind = "stop", for = "200ms", every = "900ms"')
+
+    @harness.long_only
+    def test_a_reboot_or_three_restarts_cause_no_quarantine(self):
+        for fault in 'kind = "power-off", for = "20s"', 'kind = "stop", for = "1s", every = "3s", until = "10s"':
+            with self.subTest(fault):
+                self.assertFalse(self.play(35, fault)[1])
+
+
 class FlappingLine(unittest.TestCase):
-    def test_explain_says_that_the_node_is_held(self):
-        with booted(flapping_line(80, 1.2), 60) as lab:
-            lab.play(harness.now() + 1)  # it ends with the line up, 10 s before contact is steady
-            answer = " ".join(lab.run(1, lab.program(1, "pvecm"), "explain", check=False).split())
-            self.assertIn("node3 is in quarantine, out of the ring, because contact with it keeps breaking off", answer)
-            self.assertIn("Node 3 is in quarantine, out of the ring", lab.log_of("daemon2"))
+    def test_a_quarantined_node_is_explained_and_gets_another_try(self):
+        cut = '{kind = "cut", between = [[3], [1, 2]], %s}'
+        # On the longer line of the first 23 s, no return is long enough for a write.
+        longer = '{kind = "degrade", between = [[3], [1, 2]], at = "1s", for = "22s", latency = "80ms"}'
+        story = distant_third_node(30, longer, cut % 'at = "3s", for = "6s", every = "6700ms", until = "20s"',
+                                   cut % 'at = "23100ms", for = "10s", every = "19500ms"')
+        with booted(story, 75) as lab, ThreadPoolExecutor() as pool:
+            played = pool.submit(lab.play, harness.now() + 1)
+            harness.wait_text("the log", lambda: lab.log_of("daemon2"), "Node 3 is in quarantine, out of the ring", 40)
+            harness.wait_text("the explanation",
+                              lambda: " ".join(lab.run(2, lab.program(2, "pvecm"), "explain", check=False).split()),
+                              "node3 is in quarantine, out of the ring, because contact with it keeps breaking off", 10)
+            played.result()
+            harness.record("another try", "node 3", "gap %.1f s" % lab.gap(3))
+            self.assertLess(lab.gap(3), 60)
+            self.assertLess(max(lab.gap(1), lab.gap(2)), 45)
             lab.wait_members([1, 2, 3], 30)
 
     def assert_majority_goes_on(self, count, sick, latency, down, up):

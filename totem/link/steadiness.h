@@ -33,7 +33,9 @@ class Steadiness {
 
     // It has become known that there was contact at `at`.
     void on_contact(Instant now, Instant at, const Timing& timing);
-    void on_round_trip(Duration trip);
+    // A heartbeat has come from a new incarnation of the peer.
+    void on_restart(Instant now, const Timing& timing);
+    void on_round_trip(Instant now, Duration trip, const Config& config);
     void on_round(Instant now, const Round& round, const Timing& timing);
 
     // A longer silence is a break.
@@ -42,7 +44,9 @@ class Steadiness {
     [[nodiscard]] std::optional<Duration> silence(Instant now) const {
         return trip_ ? std::optional(now - contact_at_ - last_trip_) : std::nullopt;
     }
-    // Its breaks have starved the ring, and it has not made up for that yet.
+    // Since the last round. That is a break, however short the silence was.
+    [[nodiscard]] bool restarted() const { return restarted_; }
+    // Its breaks have starved the ring, and it has not been given another try yet.
     [[nodiscard]] bool unsteady() const { return state_ >= State::kQuarantined; }
     [[nodiscard]] Instant returned_at() const { return returned_at_; }
     [[nodiscard]] Duration trip() const { return trip_.value_or(Duration{}); }
@@ -52,20 +56,23 @@ class Steadiness {
         kSteady,       // no break is blamed on the peer
         kSuspect,      // breaks are blamed on it, and no ring has served since
         kQuarantined,  // it is kept out, and no ring has served without it yet
-        kProbation,    // it is kept out while the others work, until it has paid what it owes
+        kProbation,    // it is kept out while the others renew their locks
     };
 
-    void on_served();
+    [[nodiscard]] bool gone(Instant now, const Timing& timing) const;
     void on_blamed(Instant now, const Round& round, const Timing& timing);
-    void on_unblamed(const Round& round);
+    void on_served();
     void release();
 
     State state_ = State::kSteady;
     Instant served_at_{};
-    Duration blamed_{};         // the time of its breaks since `served_at_`; 0 in kSteady
-    Instant broke_at_{};        // the last contact before the first of them
-    Duration owed_{};           // in quarantine: the time of contact that ends it
-    Instant quarantined_at_{};  // when that began
+    Duration blamed_{};        // the time of its breaks since `served_at_`; 0 in kSteady
+    int restarts_ = 0;         // those of them that were restarts
+    Instant broke_at_{};       // the last contact before the first of them
+    Instant blamed_at_{};      // the last round in which it was blamed
+    Duration calm_{};          // the length of its present or last return between blamed breaks
+    Instant serving_since_{};  // in kProbation: when a ring first served without it
+    bool restarted_ = false;
     Instant contact_at_{};
     Instant returned_at_{};         // the end of the last break
     std::optional<Duration> trip_;  // the shortest of the recent round trips

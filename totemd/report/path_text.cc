@@ -61,9 +61,9 @@ LogLine withdrawal_line(const Trace& trace) {
     }
     if (reason == link::Withdrawal::kQuarantined) {
         return {Severity::kWarning, "TOTEM",
-                fmt::format("Node {} is in quarantine, out of the ring, until contact with it is "
-                            "steady: it keeps breaking off before a ring can form. Check its "
-                            "network and its load",
+                fmt::format("Node {} is in quarantine, out of the ring, so that the others can "
+                            "write: contact with it keeps breaking off before a ring can form. "
+                            "Check its network, its load, and whether its totemd keeps restarting",
                             raw(trace.peer))};
     }
     return {Severity::kWarning, "TOTEM",

@@ -41,6 +41,12 @@ class QuarantineTest : public ::testing::Test {
             break_line();
         }
     }
+    void restart(int times, Duration up) {
+        for (int time = 0; time < times; ++time) {
+            ring.restart(3);
+            pass(up, nothing);
+        }
+    }
     void starve() {
         flap(16s);
         ASSERT_TRUE(quarantined_by(1) && quarantined_by(2));
@@ -139,6 +145,24 @@ TEST(Steadiness, GossipDoesNotSplitOneBreakInTwo) {
     EXPECT_TRUE(peer.unsteady());
 }
 
+TEST(Steadiness, ARaisedTokenAllowsASlowerLineOnlyWhileTheRingServes) {
+    const auto silence = [](std::chrono::milliseconds detection, Duration since_served) {
+        totem::link::Config config;
+        config.detection = detection;
+        const auto timing = totem::link::Timing::of(config);
+        const Instant now{100s};
+        totem::link::Steadiness peer;
+        peer.on_contact(now, now - 2500ms, timing);
+        peer.on_round(now, {.served_at = now - since_served}, timing);
+        peer.on_round_trip(now, 2500ms, config);
+        return peer.silence(now);
+    };
+    EXPECT_EQ(silence(10s, 19s), 0s);
+    EXPECT_EQ(silence(10s, 21s), 1500ms);
+    EXPECT_EQ(silence(3s, 0s), 1500ms);
+    EXPECT_EQ(silence(0s, 0s), 1500ms);
+}
+
 TEST_F(QuarantineTest, BeginsWhenTheRingStarvesAndEndsWhenContactIsSteady) {
     flap(11s);
     EXPECT_TRUE(admitted());
@@ -181,15 +205,45 @@ TEST_F(QuarantineTest, EndsLaterIfTheRingStarvesWithoutThePeerToo) {
     EXPECT_TRUE(admitted());
 }
 
-TEST_F(QuarantineTest, LastsThroughOutagesOnlyIfTheyLeaveTooLittleTime) {
+TEST_F(QuarantineTest, LastsWhileNoReturnIsLongEnoughForATry) {
     starve();
     serves = true;
-    flap(60s);
-    EXPECT_FALSE(admitted());
-    for (int time = 0; time < 4; ++time) {
-        break_line(6s);
+    for (int time = 0; time < 20; ++time) {
+        break_line(700ms);
+        EXPECT_FALSE(admitted());
     }
+    break_line(1600ms);
     EXPECT_TRUE(admitted());
+}
+
+TEST_F(QuarantineTest, EndsDuringAnOutageIfTheLastReturnWasLongEnough) {
+    starve();
+    serves = true;
+    break_line(6s);
+    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
+    pass(4500ms, between(3, {1, 2}));
+    EXPECT_FALSE(quarantined_by(1) || quarantined_by(2));
+}
+
+TEST_F(QuarantineTest, GivesNoTryWhileTheOthersDoNotServe) {
+    starve();
+    serves = true;
+    pass(1s, nothing);
+    serves = false;
+    pass(15s, nothing);
+    EXPECT_FALSE(admitted());
+    serves = true;
+    pass(1s, nothing);
+    EXPECT_TRUE(admitted());
+}
+
+TEST_F(QuarantineTest, BeginsAgainIfTheTryStarvesTheRing) {
+    starve();
+    serves = true;
+    pass(11s, nothing);
+    ASSERT_TRUE(admitted());
+    serves = false;
+    starve();
 }
 
 TEST_F(QuarantineTest, IsKnownToTheQuarantinedNodeAlsoDuringItsBreaks) {
@@ -268,11 +322,51 @@ TEST_F(QuarantineTest, APeerThatAnotherMemberAdmitsALittleSoonerIsNotExcludedAga
     EXPECT_EQ(ring.excluded(1), Nodes{});
 }
 
-TEST_F(QuarantineTest, EndsWithARestart) {
+TEST_F(QuarantineTest, OutlastsARestart) {
     starve();
-    ring.restart(3);
-    pass(kTimeout / 5, nothing);
+    restart(1, kTimeout / 5);
+    EXPECT_FALSE(admitted());
+    serves = true;
+    pass(11s, nothing);
     EXPECT_TRUE(admitted());
+}
+
+TEST_F(QuarantineTest, TakesRestartsWithoutSilenceForBreaks) {
+    restart(32, 500ms);
+    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
+    serves = true;
+    restart(40, 500ms);
+    EXPECT_FALSE(admitted());
+}
+
+TEST_F(QuarantineTest, SparesAPeerThatRestartsWhileTheRingServes) {
+    serves = true;
+    restart(60, 500ms);
+    EXPECT_FALSE(ever_quarantined(1));
+}
+
+TEST_F(QuarantineTest, WaitsLongerAfterUpToThreeRestarts) {
+    for (int time = 0; time < 3; ++time) {
+        pass(2s, between(3, {1, 2}));
+        restart(1, 7s);
+    }
+    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
+    pass(2s, between(3, {1, 2}));
+    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
+}
+
+TEST_F(QuarantineTest, TakesARebootForASingleBreak) {
+    pass(20s, between(3, {1, 2}));
+    restart(1, 5s);
+    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
+}
+
+TEST_F(QuarantineTest, BlamesNoRestartWithoutASteadyQuorum) {
+    ring.at(1).quorum = ring.at(2).quorum = 3;
+    restart(40, 500ms);
+    ring.at(1).quorum = ring.at(2).quorum = 2;
+    pass(1s, nothing);
+    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
 }
 
 // Node 1 does not see the restart.
