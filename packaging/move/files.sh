@@ -108,7 +108,9 @@ switch_all_nodes() { # switch_all_nodes TO
         change_key pmxcfs
     fi
     [[ $1 == pmxcfs ]] || ! nodes_are_absent ||
-        step "$first" start_without_absent_nodes "${fact[$first.Total votes]}" "${fact[$first.Expected votes]}"
+        step "$first" start_without_absent_nodes "${fact[$first.Total votes]}" "${fact[$first.Expected votes]}" ||
+        stop_here "The expected votes may still be lowered. Run 'pvecm expected ${fact[$first.Expected votes]}'," \
+            "and then this again."
     showing_time "Waiting for writable files" everywhere on within 60 files_are_writable ||
         stop_here "$1 runs, but /etc/pve is read-only on ${failed[*]}: see pvecm status"
     [[ $1 == pmxcfs ]] || everywhere step list_dropped_files

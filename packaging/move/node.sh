@@ -12,10 +12,11 @@ control='' # the control file of the package that is to be installed
 
 # The exit statuses of a turn.
 turn_done=0           # the node has the package
-turn_undone=1         # it is as it was
+turn_broken=1         # the shell has ended it, as for an unset variable
 turn_cluster_shrunk=2 # it has the package, but another node or the quorum device has left
 turn_out_of_service=3 # it has its previous package, but is not as it was
 turn_unfinished=4     # it could not be put back, and keeps its notes for a repeat
+turn_undone=5         # it is as it was
 
 for part in "${BASH_SOURCE[0]%/*}"/node/*.sh; do
     # shellcheck source=/dev/null

@@ -72,6 +72,14 @@ class Decisions(unittest.TestCase):
         return self.shell("dns=192.0.2.7 member=n2 open= far_end=10.0.0.2 "
                           "error='ssh: connect to host x port 22: Connection timed out' " + settings + LOGIN)
 
+    def test_a_turn_that_the_shell_ends_is_not_taken_for_undone(self):
+        said = self.shell("""turns=(n1) target=q.deb package=quorate version=1; bar[n1]=sound
+            for name in note_soundness check_next_turn everywhere ha_during_turn; do eval "$name() { true; }"; done
+            needed_nodes() { false; }; stop_here() { echo "$*"; exit; }
+            step() { echo 'echo $unset' | bash -u 2>/dev/null; }
+            take_turns""")
+        self.assertRegex(said, "The turn of n1 broke off")
+
     def test_the_way_back_needs_all_nodes_awake(self):
         for line, refused in ("asleep: no", False), ("# asleep: yes", False), ("\tasleep:yes\r", True), \
                 ("own_votes: 1", True):

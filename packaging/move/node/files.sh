@@ -91,10 +91,9 @@ switch_to_pmxcfs() {
 }
 
 # A new cluster of cfsd waits for every node, unless the expected votes are lowered. They are raised again at once.
+# It fails only if they stay lowered.
 start_without_absent_nodes() { # start_without_absent_nodes VOTES EXPECTED
     within 5 files_are_writable && return
     pvecm expected "$1" -yes >/dev/null && within 60 files_are_writable
-    local status=$?
-    (($1 == $2)) || pvecm expected "$2" -yes >/dev/null || return
-    return $status
+    (($1 == $2)) || pvecm expected "$2" -yes >/dev/null
 }
