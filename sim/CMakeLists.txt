@@ -11,8 +11,13 @@ string(REGEX REPLACE "\\[([^]]*)\\]\\([^)]*\\)" "\\1" page "${page}")
 string(REGEX MATCHALL "\n\\| [A-Z][0-9][^|]*\\|[^|]*\\|[^|]*\\|" rows "${page}")
 list(JOIN rows "" property_rows)
 configure_file(checkers/property_rows.cc.in property_rows.cc @ONLY)
+# A run lists the promises of that page's first table: each sentence, with its properties.
+string(REGEX MATCHALL "\n\\| [^|\n]*\\. \\| [A-Z][0-9][^|]*\\|" rows "${page}")
+list(JOIN rows "" promise_rows)
+configure_file(scenario/promise_rows.cc.in promise_rows.cc @ONLY)
+set(promise_rows_source ${CMAKE_CURRENT_BINARY_DIR}/promise_rows.cc)
 set(property_rows_source ${CMAKE_CURRENT_BINARY_DIR}/property_rows.cc)
-set_source_files_properties(${property_rows_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(${property_rows_source} ${promise_rows_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # sim_hide(TARGET FOLDERS...): in TARGET, including a header of these folders is an error.
 function(sim_hide target)
@@ -71,12 +76,12 @@ sim_hide(sim_checkers ${machine_folders} ${runner_folders})
 quorate_shell(quorate_sim
     world/health_check.cc world/world.cc world/world_files.cc world/world_phases.cc
     scenario/campaign.cc scenario/seed_file_faults.cc scenario/scenario.cc scenario/shrink.cc scenario/toml_table.cc scenario/units.cc
-    scenario/workers.cc
+    scenario/workers.cc scenario/profile_list.cc scenario/promises.cc scenario/run_summary.cc ${promise_rows_source}
     experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
     experiment/scenario_file.cc experiment/limits.cc experiment/narration.cc experiment/omissions.cc experiment/run.cc experiment/setup.cc
     experiment/state_log.cc experiment/steady_load.cc experiment/timeline.cc experiment/timeline_tables.cc
     scenario/shares.cc world/moment_traps.cc world/settling.cc world/true_problems.cc
-    experiment/experiment.cc experiment/gaps.cc experiment/story.cc experiment/story_text.cc
+    experiment/experiment.cc experiment/gaps.cc experiment/reason.cc experiment/story.cc experiment/story_text.cc
     DEPENDS sim_machines sim_checkers health_core Threads::Threads)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 
@@ -84,7 +89,7 @@ quorate_cold(quorate_sim "scenario/|experiment/")
 add_subdirectory(report)
 add_subdirectory(ask)
 
-add_executable(totem-sim main.cc)
+add_executable(totem-sim main.cc arguments.cc)
 target_link_libraries(totem-sim PRIVATE sim_ask quorate_sim quorate_options)
 target_compile_definitions(totem-sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 # No simulated event runs this code.

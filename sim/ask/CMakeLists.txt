@@ -1,7 +1,7 @@
 # The commands for administrators: each makes experiments, runs them and words an answer.
 quorate_shell(sim_ask
     latency.cc partition.cc partition_all.cc plan.cc preflight.cc reply.cc scenario.cc words.cc
-    failures.cc measure.cc picture.cc setup.cc timeouts.cc campaign.cc twins.cc watchdog.cc
+    failures.cc measure.cc picture.cc setup.cc timeouts.cc campaign.cc twins.cc watchdog.cc reasons.cc
     DEPENDS quorate_sim sim_report totem_config)
 find_package(nlohmann_json REQUIRED)
 target_link_libraries(sim_ask PRIVATE nlohmann_json::nlohmann_json)

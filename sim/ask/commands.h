@@ -64,6 +64,7 @@ struct ScenarioQuestion {
     std::function<void(const std::string&)> log{};  // set: the runs are made one after another
     Duration watchdog = kWatchdog;
     bool compare = false;
+    std::optional<bool> files_follow_quorum{};  // absent: the file's
 };
 // Runs a scenario file that a person wrote.
 [[nodiscard]] ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs);
@@ -73,6 +74,7 @@ struct TwinsQuestion {
     std::uint64_t seeds = 20;
     std::optional<std::uint32_t> nodes{};  // absent: each seed draws their number
     std::string out{};                     // a directory for the failed stories; empty: none
+    bool files_follow_quorum = true;
 };
 [[nodiscard]] ReplyOrError ask_twins(const TwinsQuestion& question, unsigned jobs);
 

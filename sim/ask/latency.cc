@@ -30,6 +30,7 @@ struct Cell {
     Failover failover{};
     double throughput = 0;  // messages a second
     WatchdogReport watchdog{};
+    std::optional<Service> peer{};  // with --compare, the model's before the failover
 
     [[nodiscard]] bool stable() const {
         return failover.formed && failover.before.ring_changes == 0;
@@ -119,6 +120,14 @@ std::string rate_text(double rate) {
     return std::to_string(std::llround(std::round(rate / step) * step));
 }
 
+std::string reset_paragraph(const Cell& cell) {
+    std::string text = "HA would reset a node at " + cell.round_trip() + '.';
+    for (const std::string& reason : cell.watchdog.reasons()) {
+        text += ' ' + reason;
+    }
+    return text;
+}
+
 std::vector<report::Section> sweep_sections(const Sweep& sweep) {
     std::vector<report::Section> sections;
     for (const Cell& cell : sweep.cells) {
@@ -136,12 +145,36 @@ std::vector<report::Section> sweep_sections(const Sweep& sweep) {
              time_or(service.writes.p50), time_or(service.writes.p99), rate_text(cell.throughput),
              cell.failover.formed ? std::to_string(service.ring_changes) : "no ring",
              failover_text(cell.failover), cell.watchdog.cell()});
-        if (report::Table& table = sections.back().table; sweep.runs[0].compare) {
-            table.rows.back().push_back(cell.watchdog.peer_cell());
-            table.header.resize(table.rows.back().size(), "on corosync");
+        if (!cell.watchdog.reset_nodes().empty()) {
+            sections.back().paragraphs.push_back(reset_paragraph(cell));
         }
     }
     return sections;
+}
+
+std::optional<Service> peer_service(const Observation& seen, Duration steady) {
+    return seen.peer == nullptr ? std::nullopt
+                                : std::optional(service_during(*seen.peer, {{}, steady}));
+}
+
+void add_peer_sections(const Sweep& sweep, std::vector<report::Section>& sections) {
+    for (const Cell& cell : sweep.cells) {
+        if (!cell.peer) {
+            continue;
+        }
+        if (cell.latency == sweep.question.latencies.front()) {
+            sections.push_back({.heading = cell.name() + ", beside corosync and pmxcfs",
+                                .table = {{"round trip", "write p50", "on the model", "write p99",
+                                           "on the model", "longest gap", "on the model"},
+                                          {},
+                                          0}});
+        }
+        const Latencies& ours = cell.failover.before.writes;
+        sections.back().table.rows.push_back({cell.round_trip(), time_or(ours.p50),
+                                              time_or(cell.peer->writes.p50), time_or(ours.p99),
+                                              time_or(cell.peer->writes.p99), cell.watchdog.cell(),
+                                              cell.watchdog.peer_cell()});
+    }
 }
 
 using CellValue = std::optional<double> (*)(const Cell&);
@@ -205,8 +238,8 @@ void judge_rule(const Sweep& sweep, report::Answer& answer) {
     if (broken == nullptr) {
         answer.verdict.push_back(
             sweep.question.latencies.back() == kRuleOneWay
-                ? "These links keep the manual's rule of 2 ms, and there is no false failure."
-                : "The manual's rule of 2 ms is not needed to hold the ring together: there is no "
+                ? "These links keep Proxmox VE's rule of 2 ms, and there is no false failure."
+                : "Proxmox VE's rule of 2 ms is not needed to hold the ring together: there is no "
                   "false failure up to a round trip of " +
                       slowest + '.');
         return;
@@ -214,8 +247,8 @@ void judge_rule(const Sweep& sweep, report::Answer& answer) {
     const bool within = broken->latency <= kRuleOneWay;
     answer.grade = within ? report::Grade::kBad : report::Grade::kWarning;
     answer.verdict.push_back(
-        (within ? "Keeping the manual's rule of 2 ms is not enough here"
-                : "The manual's rule of 2 ms is safe here, and slower links are not") +
+        (within ? "Keeping Proxmox VE's rule of 2 ms is not enough here"
+                : "Proxmox VE's rule of 2 ms is safe here, and slower links are not") +
         (": at a round trip of " + broken->round_trip()) + " (" + broken->name() + ") the ring " +
         (broken->failover.formed ? "breaks without a fault." : "does not form."));
     answer.verdict.emplace_back("totem-sim plan finds timeouts for such links.");
@@ -238,6 +271,10 @@ void judge_speed(const Sweep& sweep, report::Answer& answer) {
                                  '.');
         answer.figures.push_back({time_or(slow), "median write at " + far.round_trip()});
     }
+    if (far.peer && far.peer->writes.p50) {
+        answer.verdict.push_back("On the model of corosync and pmxcfs, the median write takes " +
+                                 time_or(far.peer->writes.p50) + " at " + far.round_trip() + '.');
+    }
     if (const auto& tail = lossy.failover.before.writes.p99;
         lossy.loss_ppm > 0 && tail > 10 * lossy.failover.before.writes.p50.value_or(Duration{})) {
         answer.verdict.push_back("Loss hurts even within the rule: at " +
@@ -251,12 +288,18 @@ void judge_speed(const Sweep& sweep, report::Answer& answer) {
 void judge_gaps(const Sweep& sweep, report::Answer& answer) {
     const auto rows = static_cast<std::size_t>(std::ranges::count_if(
         sweep.cells, [](const Cell& cell) { return cell.watchdog.resets(); }));
-    add_assumption(sweep.runs[0].cluster, sweep.runs[0].follows_quorum(), answer);
-    answer.verdict.push_back(
-        "HA writes every 10 s. Its watchdog of " + duration_text(sweep.runs[0].watchdog) +
-        " would reset " +
-        (rows == 0 ? "no node."
-                   : "nodes in " + counted(rows, "row") + ", counting gaps that go on."));
+    const bool within_a_run = std::ranges::any_of(
+        sweep.cells, [](const Cell& cell) { return !cell.watchdog.reset_nodes().empty(); });
+    add_ha_verdict(
+        {"HA writes every 10 s. Its watchdog of " + duration_text(sweep.runs[0].watchdog) +
+         " would reset " +
+         (rows == 0 ? "no node."
+                    : "nodes in " + counted(rows, "row") + ", counting gaps that go on.")},
+        within_a_run, answer);
+    if (within_a_run) {
+        answer.grade = std::max(answer.grade, report::Grade::kWarning);
+    }
+    add_assumption(sweep.runs[0], answer);
 }
 
 std::vector<std::string> sweep_setup(const Sweep& sweep, const Setup& setup) {
@@ -283,6 +326,7 @@ std::vector<std::string> sweep_setup(const Sweep& sweep, const Setup& setup) {
 Json sweep_json(const Sweep& sweep) {
     Json json{{"command", "latency"},
               {"seed", sweep.runs[0].seed},
+              {"files_follow_quorum", sweep.runs[0].follows_quorum()},
               {"notes", sweep.runs[0].cluster.notes}};
     for (const Cell& cell : sweep.cells) {
         json["rows"].push_back({{"nodes", cell.nodes},
@@ -294,6 +338,9 @@ Json sweep_json(const Sweep& sweep) {
                                 {"messages_per_s", std::llround(cell.throughput)},
                                 {"failover_s", seconds_json(cell.failover.writable)},
                                 {"ha", cell.watchdog.json()}});
+        if (cell.peer) {
+            json["rows"].back()["peer_steady"] = service_json(*cell.peer);
+        }
     }
     return json;
 }
@@ -311,6 +358,7 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
         if (index % 2 == 0) {
             cell.failover = failover_of(sweep->runs[index], seen);
             cell.watchdog = {sweep->runs[index], seen};
+            cell.peer = peer_service(seen, sweep->question.steady);
         } else if (seen.length > Duration{}) {
             cell.throughput = static_cast<double>(seen.messages.size()) / in_seconds(seen.length);
         }
@@ -326,6 +374,7 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
     answer.title = "What latency and loss cost";
     answer.setup = sweep_setup(*sweep, setup);
     answer.sections = sweep_sections(*sweep);
+    add_peer_sections(*sweep, answer.sections);
     answer.plots = sweep_plots(*sweep);
     judge_rule(*sweep, answer);
     judge_speed(*sweep, answer);

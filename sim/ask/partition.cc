@@ -93,8 +93,8 @@ Partition partition_of(const Experiment& experiment, const Observation& seen) {
 std::string side_sentence(const Side& side, bool heals) {
     const std::string name = capitalised(side.name);
     if (!side.own_ring) {
-        return name + (side.notices ? " has no ring of its own yet" : " has not noticed the cut") +
-               " when it ends; its writes wait for " + duration_text(side.unwritable) + '.';
+        return name + (side.notices ? " has no ring of its own yet" : " is still in the old ring") +
+               " when the cut ends; its writes wait for " + duration_text(side.unwritable) + '.';
     }
     if (!side.quorate) {
         return name + " loses quorum " + time_or(side.loses_quorum) +
@@ -160,7 +160,7 @@ void judge_partition(const Partition& partition, report::Answer& answer) {
 report::Section sides_section(const Cluster& cluster, const Partition& partition) {
     report::Section section{
         .heading = "The cut, " + duration_text(partition.cut.until - partition.cut.from) + " long",
-        .table = {{"side", "nodes", "quorum", "votes", "notices after", "own ring after",
+        .table = {{"side", "nodes", "quorum", "votes", "leaves old ring after", "own ring after",
                    "cannot write for"},
                   {},
                   3}};
@@ -295,6 +295,7 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
     if (!runs[0].trouble) {
         watchdogs[0].add_to(answer);
         WatchdogReport::compare_seeds(watchdogs, answer);
+        add_assumption(first, answer);
     }
     judge_provider(first.cluster, answer);
     Json json = partition_json(first, runs);

@@ -6,6 +6,7 @@
 #include "sim/ask/failures.h"
 #include "sim/ask/picture.h"
 #include "sim/ask/reply.h"
+#include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
 
@@ -222,6 +223,7 @@ ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
     }
     answer.sections = case_sections(cluster, cases);
     judge_cases(cases, answer);
+    add_assumption(*base, answer);
     overrule(answer, trouble);
     judge_provider(cluster, answer);
     return make_reply(std::move(answer), cases_json(*base, cases));

@@ -16,6 +16,9 @@ constexpr std::size_t kDotsMax = 2000;   // of one series
 constexpr double kLeastPlottedMs = 0.1;  // a refused write takes no time, and the axis has no 0
 
 Look ring_look(const Cluster& cluster, const NodeState& state) {
+    if (state.quarantined) {
+        return {State::kQuarantine, "in quarantine"};
+    }
     if (!state.operational) {
         return {State::kWaiting, "forming"};
     }
@@ -45,7 +48,9 @@ std::vector<report::Span> track(const Cluster& cluster, const std::vector<NodeSt
         const NodeState& state = states[i];
         const Duration until = i + 1 < states.size() ? states[i + 1].at : end;
         const Look stopped{State::kDown, state.frozen ? "frozen" : "down"};
-        const Look look = state.up && !state.frozen ? look_of(cluster, state) : stopped;
+        const Look present = look_of(cluster, state);
+        const bool shown = (state.up && !state.frozen) || present.first == State::kQuarantine;
+        const Look look = shown ? present : stopped;
         if (!spans.empty() && spans.back().text == look.second) {
             spans.back().until = in_seconds(until);
         } else if (until > state.at) {

@@ -398,7 +398,8 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
         answer.plots.push_back(std::move(plot));
     }
     judge_plan(plan, answer);
-    const auto advice = std::ssize(answer.verdict) - 1;  // stays the last sentence
+    const std::string advice = answer.verdict.back();  // stays the last sentence
+    answer.verdict.pop_back();
     if (plan.watchdog() < kWatchdog && plan.fits(plan.present) && plan.present.watchdog.resets()) {
         answer.verdict.push_back(
             "This assumes that the watchdog is fed at least every " +
@@ -407,8 +408,8 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
     } else {
         plan.present.watchdog.add_to(answer);
     }
-    std::rotate(answer.verdict.begin() + advice, answer.verdict.begin() + advice + 1,
-                answer.verdict.end());
+    add_assumption(*base, answer);
+    answer.verdict.push_back(advice);
     for (const Candidate* candidate : {&plan.recommended, &plan.present}) {
         overrule(answer, candidate->two.value_or(Failover{}).violation);
         overrule(answer, candidate->one.violation);

@@ -64,6 +64,7 @@ Json opening_json(const std::string& command, const Experiment& experiment) {
             {"token_ms", timers.token},
             {"consensus_ms", timers.consensus},
             {"fast_exclusion_ms", timers.detection},
+            {"files_follow_quorum", experiment.follows_quorum()},
             {"notes", experiment.cluster.notes}};
 }
 

@@ -67,6 +67,17 @@ void add_events_of(std::uint32_t node, const Cluster& cluster, const std::vector
     }
 }
 
+void add_quarantines(const std::string& name, const std::vector<NodeState>& states,
+                     Events& events) {
+    for (std::size_t i = 1; i < states.size(); ++i) {
+        if (states[i].quarantined != states[i - 1].quarantined) {
+            events.emplace(
+                states[i].at,
+                (states[i].quarantined ? "quarantine begins: " : "quarantine ends: ") + name);
+        }
+    }
+}
+
 report::Section events_section(const Cluster& cluster, const Observation& seen) {
     Events events;
     for (const Span& span : seen.spans) {
@@ -80,6 +91,7 @@ report::Section events_section(const Cluster& cluster, const Observation& seen) 
     std::vector<QuorumChange> changes;
     for (const std::uint32_t node : cluster.everybody()) {
         add_events_of(node, cluster, seen.nodes[node], events, changes);
+        add_quarantines(cluster.nodes[node].name, seen.nodes[node], events);
     }
     for (const QuorumChange& change : changes) {
         events.emplace(change.at, (change.gained ? "quorum gained: " : "quorum lost: ") +
@@ -112,6 +124,11 @@ Duration time_unwritable(const Observation& seen, const NodeList& nodes) {
     return time_without(seen, nodes, {{}, seen.length}, &NodeState::writable);
 }
 
+Duration time_in_quarantine(const Observation& seen, const NodeList& nodes) {
+    return time_without(seen, nodes, {{}, seen.length},
+                        [](const NodeState& state) { return !state.quarantined; });
+}
+
 std::vector<std::uint64_t> rings_of(const Observation& seen, std::uint32_t node) {
     std::vector<std::uint64_t> rings;
     for (const NodeState& state : seen.nodes[node]) {
@@ -140,17 +157,34 @@ report::Section outages_section(const Experiment& experiment, const Observation&
     const auto text = [](Duration time) {
         return time > Duration{} ? duration_text(time) : "never";
     };
+    const bool quarantine = time_in_quarantine(seen, experiment.cluster.everybody()) > Duration{};
+    if (quarantine) {
+        section.table.header.emplace_back("in quarantine");
+    }
     for (const NodeList& nodes : groups) {
         section.table.rows.push_back(
             {experiment.cluster.describe(nodes), text(time_without_quorum(seen, nodes)),
              experiment.workload.files ? text(time_unwritable(seen, nodes)) : "-"});
+        if (quarantine) {
+            section.table.rows.back().push_back(text(time_in_quarantine(seen, nodes)));
+        }
     }
     section.paragraphs = {service_sentence(service_during(seen, {{}, seen.length}))};
     std::erase(section.paragraphs, "");
     return section;
 }
 
-void judge_run(const Observation& seen, report::Answer& answer) {
+// It names what was checked, since a run that passes may still have stopped all writes.
+std::string all_clear(const Experiment& experiment) {
+    const std::size_t all = experiment.expectations.size();
+    const std::string met = all == 1 ? "the expectation is met, and "
+                                     : "all " + counted(all, "expectation") + " are met, and ";
+    const bool files = experiment.workload.files && !experiment.cluster.pmxcfs;
+    return (all == 0 ? "" : met) + "the safety checks of message order, membership" +
+           (files ? ", quorum and files" : " and quorum") + " found no violation.";
+}
+
+void judge_run(const Experiment& experiment, const Observation& seen, report::Answer& answer) {
     report::Section section{.heading = "Expectations"};
     std::vector<std::string> missed;
     for (const ExpectationResult& each : seen.expectations) {
@@ -165,10 +199,7 @@ void judge_run(const Observation& seen, report::Answer& answer) {
         answer.sections.push_back(std::move(section));
     }
     if (missed.empty()) {
-        const std::string met =
-            all == 1 ? "The expectation is met" : "All " + counted(all, "expectation") + " are met";
-        answer.verdict = {all == 0 ? "No guarantee of the cluster was violated."
-                                   : met + ", and no guarantee of the cluster was violated."};
+        answer.verdict = {capitalised(all_clear(experiment))};
     } else {
         answer.grade = report::Grade::kBad;
         answer.verdict = {"Failed: " + std::to_string(missed.size()) + " of " +
@@ -178,13 +209,12 @@ void judge_run(const Observation& seen, report::Answer& answer) {
         overrule(answer, trouble_with(seen));
     } else if (!seen.formed) {
         answer.grade = std::max(answer.grade, report::Grade::kWarning);
-        answer.verdict.emplace_back(
-            "The nodes were not one writable ring when the timeline began.");
+        answer.verdict.emplace(missed.empty() ? answer.verdict.begin() : answer.verdict.end(),
+                               "The nodes were not one writable ring when the timeline began.");
     }
 }
 
-report::Answer run_answer(const Experiment& experiment, const Observation& seen,
-                          const WatchdogReport& watchdog) {
+report::Answer run_answer(const Experiment& experiment, const Observation& seen) {
     report::Answer answer;
     answer.title = experiment.title;
     answer.setup = setup_sentences(experiment, /*in_scenario=*/true);
@@ -195,11 +225,8 @@ report::Answer run_answer(const Experiment& experiment, const Observation& seen,
                       {time_or(service.delivery.p50), "median delivery"},
                       {time_or(service.writes.p50), "median write"},
                       {std::to_string(service.failed_writes), "failed writes"}};
-    judge_run(seen, answer);
+    judge_run(experiment, seen, answer);
     add_picture(answer, experiment, seen);
-    if (!seen.violation) {
-        watchdog.add_to(answer);
-    }
     return answer;
 }
 
@@ -228,6 +255,7 @@ Json run_json(const Experiment& experiment, const Observation& seen,
         json["nodes"].push_back(
             {{"id", experiment.cluster.nodes[node].id},
              {"without_quorum_s", seconds_json(time_without_quorum(seen, {node}))},
+             {"quarantined_s", seconds_json(time_in_quarantine(seen, {node}))},
              {"unwritable_s",
               experiment.workload.files ? seconds_json(time_unwritable(seen, {node})) : Json()}});
     }
@@ -245,15 +273,18 @@ bool is_chancy(const Incident& incident) {
 class Runs {
   public:
     explicit Runs(const Experiment& first)
-        : json_(opening_json("run", first)),
+        : first_(&first),
+          json_(opening_json("run", first)),
           by_chance_(first.workload.runs_ha() && std::ranges::any_of(first.timeline, is_chancy)) {}
 
     void add(const Experiment& experiment, const Observation& seen) {
         WatchdogReport& watchdog = watchdogs_.emplace_back(experiment, seen);
         watchdog.follow_resets(experiment, seen);
-        const bool first_reset = watchdog.resets() && !std::exchange(resets_, true);
+        const int resets = (watchdog.resets() ? 1 : 0) + (watchdog.reset_nodes().empty() ? 0 : 1);
+        const bool first_reset = resets > std::exchange(resets_, std::max(resets_, resets));
         if (seeds_.rows.empty() || ((!seen.passed() || first_reset) && failed_ == 0)) {
-            answer_ = run_answer(experiment, seen, watchdog);
+            answer_ = run_answer(experiment, seen);
+            told_watchdog_ = seen.violation ? WatchdogReport() : watchdog;
             told_ = experiment.seed;
         }
         failed_ += seen.passed() ? 0U : 1U;
@@ -265,14 +296,19 @@ class Runs {
     }
 
     Reply reply() {
-        if (const std::size_t runs = seeds_.rows.size(); runs > 1) {
+        const std::size_t runs = seeds_.rows.size();
+        if (runs > 1 && failed_ == 0) {
+            answer_.verdict.back() = "In all " + counted(runs, "run") + ", " + all_clear(*first_);
+        } else if (runs > 1) {
+            answer_.verdict.insert(answer_.verdict.begin(),
+                                   std::to_string(failed_) + " of " + counted(runs, "run") +
+                                       " failed, first seed " + std::to_string(told_) + '.');
+        }
+        told_watchdog_.add_to(answer_);
+        add_assumption(*first_, answer_);
+        if (runs > 1) {
             answer_.setup.push_back("The details are those of seed " + std::to_string(told_) + '.');
             answer_.sections.push_back({.heading = "All " + counted(runs, "run"), .table = seeds_});
-            answer_.verdict.insert(answer_.verdict.begin(),
-                                   failed_ == 0
-                                       ? "All " + counted(runs, "run") + " passed."
-                                       : std::to_string(failed_) + " of " + counted(runs, "run") +
-                                             " failed, first seed " + std::to_string(told_) + '.');
             WatchdogReport::compare_seeds(watchdogs_, answer_);
         } else if (by_chance_) {
             answer_.verdict.emplace_back(
@@ -283,6 +319,7 @@ class Runs {
     }
 
   private:
+    const Experiment* first_;
     Json json_;
     bool by_chance_;
     std::vector<WatchdogReport> watchdogs_;
@@ -290,8 +327,9 @@ class Runs {
     report::Table seeds_{
         {"seed", "result", "ring changes", "delivery p99", "write p99", "longest gap"}, {}, 2};
     std::uint64_t told_ = 0;
+    WatchdogReport told_watchdog_;
     std::size_t failed_ = 0;
-    bool resets_ = false;
+    int resets_ = 0;  // the worst so far: 1 if a node is stuck, 2 if one is reset
 };
 
 }  // namespace
@@ -309,6 +347,9 @@ ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
     first->title = first->title.empty() ? question.path : first->title;
     first->watchdog = question.watchdog;
     first->compare = question.compare;
+    if (question.files_follow_quorum) {
+        first->cluster.files_follow_quorum = question.files_follow_quorum;
+    }
     if (const auto error = experiment_error(*first)) {
         return totem::Unexpected{question.path + ": " + *error};
     }

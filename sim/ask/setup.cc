@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <charconv>
+#include <filesystem>
 #include <limits>
 #include <sstream>
+#include <system_error>
 #include <utility>
 
 #include "sim/ask/preflight.h"
+#include "totem/host/follow_quorum.h"
 
 namespace sim::ask {
 
@@ -149,6 +152,13 @@ void override_timer(std::uint32_t& timer, const std::optional<Duration>& given) 
     }
 }
 
+// cfsd knows such a node by what its package has diverted, but that need not be installed yet.
+bool is_proxmox_node(const std::string& root) {
+    std::error_code ignored;
+    return totem::host::follow_quorum(std::nullopt, root).on ||
+           std::filesystem::exists(root + "/usr/bin/pveversion", ignored);
+}
+
 void add_link_rules(Experiment& experiment, const LinkQuality& quality) {
     const std::vector<NodeList> sites = sites_of(experiment.cluster);
     if (sites.empty()) {
@@ -189,6 +199,12 @@ totem::Result<Experiment, std::string> make_experiment(const Setup& setup) {
         cluster.totem.timers.fast_exclusion &&
         !totem::config::prefers_tuned_timers(cluster.totem.timers, setup.consensus.has_value(),
                                              setup.token_coefficient.has_value()));
+    if (setup.files_follow_quorum) {
+        cluster.files_follow_quorum = setup.files_follow_quorum;
+    } else if (!cluster.files_follow_quorum && !setup.config.empty() &&
+               is_proxmox_node(setup.root)) {
+        cluster.files_follow_quorum = true;
+    }
     add_link_rules(*experiment, setup.link);
     experiment->hardware = setup.hardware;
     experiment->workload = setup.workload;

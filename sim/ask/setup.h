@@ -28,6 +28,9 @@ struct Setup {
     std::uint64_t seed = 1;
     Duration watchdog = kWatchdog;
     bool compare = false;
+    // Absent: as in the file, or else yes with a file on a node of Proxmox VE.
+    std::optional<bool> files_follow_quorum{};
+    std::string root{};  // of the paths that show whether this host is such a node
 };
 
 // An experiment without a timeline, on at least two nodes.

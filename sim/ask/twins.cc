@@ -174,7 +174,7 @@ Reply StoryResults::reply(std::uint64_t first_seed) {
         answer.grade = failed_.empty() ? report::Grade::kWarning : report::Grade::kBad;
         answer.sections.insert(answer.sections.begin(), section_);
         answer.verdict.emplace_back(
-            "To see a story, save it with --seed N --print and the same --nodes, and play it with "
+            "To see a story, save it with --seed N --print and the same options, and play it with "
             "totem-sim run FILE "
             "--compare.");
     }
@@ -192,6 +192,7 @@ ReplyOrError ask_twins(const TwinsQuestion& question, unsigned jobs) {
     std::vector<Experiment> stories;
     for (std::uint64_t index = 0; index < question.seeds; ++index) {
         stories.push_back(draw_story(question.seed + index, question.nodes));
+        stories.back().cluster.files_follow_quorum = question.files_follow_quorum;
     }
     StoryResults results;
     auto error = run_all(stories, jobs, [&](std::size_t index, const Observation& seen) {

@@ -1,11 +1,13 @@
 #include "sim/ask/watchdog.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "sim/ask/picture.h"
+#include "sim/ask/reasons.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
 
@@ -56,19 +58,27 @@ std::map<NodeList, std::size_t> seeds_by_reset_nodes(const std::vector<WatchdogR
 
 }  // namespace
 
-void add_assumption(const Cluster& cluster, bool follows_quorum, report::Answer& answer) {
-    if (!cluster.pmxcfs) {
+void add_assumption(const Experiment& experiment, report::Answer& answer) {
+    if (experiment.workload.files && !experiment.cluster.pmxcfs) {
         answer.verdict.emplace_back(
-            follows_quorum
-                ? "For HA, this assumes files_follow_quorum: yes, as under Proxmox VE."
-                : "For HA, this assumes files_follow_quorum: no; under Proxmox VE it is yes.");
+            experiment.follows_quorum()
+                ? "This assumes files_follow_quorum: yes, as under Proxmox VE. It affects both "
+                  "writes and HA."
+                : "This assumes files_follow_quorum: no. It affects both writes and HA, so for "
+                  "Proxmox VE add --files-follow-quorum yes.");
     }
+}
+
+void add_ha_verdict(const std::vector<std::string>& sentences, bool resets,
+                    report::Answer& answer) {
+    const bool first = resets && answer.grade != report::Grade::kBad;
+    answer.verdict.insert(first ? answer.verdict.begin() : answer.verdict.end(), sentences.begin(),
+                          sentences.end());
 }
 
 WatchdogReport::WatchdogReport(const Experiment& experiment, const Observation& seen)
     : cluster_(experiment.cluster),
       watchdog_(experiment.watchdog),
-      follows_quorum_(experiment.follows_quorum()),
       ours_(gaps_of(experiment, seen)) {
     if (seen.peer != nullptr) {
         peer_ = gaps_of(experiment, *seen.peer);
@@ -80,10 +90,19 @@ void WatchdogReport::follow_resets(const Experiment& experiment, const Observati
     if (seen.violation) {
         return;
     }
-    add_following_resets(experiment, seen, ours_);
+    const auto follow = [](const Experiment& played, const Observation& found,
+                           std::vector<Gap>& gaps) {
+        confirm_stuck_nodes(played, found, settling_time(played), gaps);
+        add_following_resets(played, found, gaps);
+    };
+    follow(experiment, seen, ours_);
     if (seen.peer != nullptr) {
-        add_following_resets(peer_of(experiment), *seen.peer, peer_);
+        follow(peer_of(experiment), *seen.peer, peer_);
     }
+}
+
+std::vector<std::string> WatchdogReport::reasons() const {
+    return ResetReasons(cluster_, ours_).sentences();
 }
 
 NodeList WatchdogReport::reset_nodes() const { return nodes_whose(ours_, is_reset); }
@@ -103,9 +122,12 @@ void WatchdogReport::compare_seeds(const std::vector<WatchdogReport>& runs,
                 .append(nodes.empty() ? "no node" : runs.front().cluster_.describe(nodes))
                 .append(" with " + counted(count, "seed"));
         }
-        answer.verdict.push_back("The verdict differs between seeds. On " + std::string(stack) +
-                                 ", HA resets " + text + '.');
-        if (gaps == &WatchdogReport::ours_) {
+        const bool ours = gaps == &WatchdogReport::ours_;
+        // The verdict may so far be about a seed without a reset.
+        add_ha_verdict({"The verdict differs between seeds. On " + std::string(stack) +
+                        ", HA resets " + text + '.'},
+                       ours && answer.grade == report::Grade::kGood, answer);
+        if (ours) {
             answer.grade = std::max(answer.grade, report::Grade::kWarning);
         }
     }
@@ -188,14 +210,14 @@ void WatchdogReport::add_to(report::Answer& answer) const {
     report::Section section{
         .heading = "Proxmox VE's HA, which renews its locks every 10 s while its node has power",
         .table = table()};
-    add_assumption(cluster_, follows_quorum_, answer);
-    answer.verdict.push_back("HA's watchdog of " + duration_text(watchdog_) + ' ' +
-                             resets_text(ours_));
+    std::vector<std::string> verdict = reasons();
+    verdict.insert(verdict.begin(),
+                   "HA's watchdog of " + duration_text(watchdog_) + ' ' + resets_text(ours_));
     // A round comes every 10 s, and a retry after 5 s.
     if (!resets() &&
         std::ranges::max(ours_, {}, &Gap::longest).longest + std::chrono::seconds{15} >=
             watchdog_) {
-        answer.verdict.emplace_back("That is close, and depends on the moment at which HA writes.");
+        verdict.emplace_back("That is close, and depends on the moment at which HA writes.");
     }
     if (std::ranges::any_of(ours_, is_reset)) {
         answer.grade = std::max(answer.grade, report::Grade::kWarning);
@@ -206,10 +228,13 @@ void WatchdogReport::add_to(report::Answer& answer) const {
                                   std::to_string(comparison_.peer_failed_writes) +
                                   " only on corosync and pmxcfs.",
                               kPeerIsModel};
-        answer.verdict.push_back("On the model of corosync and pmxcfs, it " + resets_text(peer_));
+        verdict.push_back("On the model of corosync and pmxcfs, it " + resets_text(peer_));
         answer.plots.push_back(plot());
     }
+    add_ha_verdict(verdict, resets(), answer);
     answer.sections.push_back(std::move(section));
+    std::ranges::move(ResetReasons(cluster_, ours_).sections(),
+                      std::back_inserter(answer.sections));
 }
 
 Json WatchdogReport::json() const {
@@ -220,6 +245,9 @@ Json WatchdogReport::json() const {
     for (const std::uint32_t node : cluster_.everybody()) {
         Json entry{{"id", cluster_.nodes[node].id}};
         add_gap_fields(ours_[node], "", entry);
+        if (const auto& reason = ours_[node].reason) {
+            entry["reason"] = reason_json(cluster_, *reason);
+        }
         if (!peer_.empty()) {
             add_gap_fields(peer_[node], "peer_", entry);
         }

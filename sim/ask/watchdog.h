@@ -13,8 +13,10 @@ namespace sim::ask {
 inline constexpr const char* kPeerIsModel =
     "The figures for corosync and pmxcfs come from a model, not from their code.";
 
-// Adds to a verdict on HA which files_follow_quorum it assumes.
-void add_assumption(const Cluster& cluster, bool follows_quorum, report::Answer& answer);
+// Adds to a verdict which files_follow_quorum it assumes, if that matters to the experiment.
+void add_assumption(const Experiment& experiment, report::Answer& answer);
+// Adds sentences on HA to a verdict. A reset comes first, unless the answer has found worse.
+void add_ha_verdict(const std::vector<std::string>& sentences, bool resets, report::Answer& answer);
 
 class WatchdogReport {
   public:
@@ -22,10 +24,10 @@ class WatchdogReport {
     WatchdogReport() = default;
     WatchdogReport(const Experiment& experiment, const Observation& seen);
 
-    // With the constructor's arguments. It may cost a further run on each stack.
+    // With the constructor's arguments. It may cost two further runs on each stack.
     void follow_resets(const Experiment& experiment, const Observation& seen);
 
-    // Adds a section and a chart, and to the verdict the nodes that would be reset.
+    // Adds sections and a chart, and to the verdict the nodes that would be reset, and why.
     void add_to(report::Answer& answer) const;
     // Null if no HA ran.
     [[nodiscard]] Json json() const;
@@ -34,6 +36,7 @@ class WatchdogReport {
     [[nodiscard]] std::string cell() const { return cell_of(ours_); }
     [[nodiscard]] std::string peer_cell() const { return cell_of(peer_); }
     [[nodiscard]] bool resets() const;
+    [[nodiscard]] std::vector<std::string> reasons() const;
     // Those that are reset within the run.
     [[nodiscard]] NodeList reset_nodes() const;
     [[nodiscard]] NodeList peer_reset_nodes() const;
@@ -49,7 +52,6 @@ class WatchdogReport {
 
     Cluster cluster_;
     Duration watchdog_{};
-    bool follows_quorum_ = false;
     std::vector<Gap> ours_;
     std::vector<Gap> peer_;  // empty without a comparison
     Comparison comparison_;

@@ -80,7 +80,20 @@ Gap gap_of(const Experiment& experiment, const Observation& seen, std::uint32_t 
     if (node == seen.manager) {
         add_managers_gaps(experiment, seen, gap);
     }
+    if (const auto at = gap.reset_at) {
+        gap.reason = reason_of(experiment, seen, node, *at - experiment.watchdog, *at);
+    } else if (gap.stuck && seen.length > Duration{}) {
+        gap.reason = reason_at_end(experiment, seen, node);
+    }
     return gap;
+}
+
+// The same run without its comparison and its expectations.
+Experiment replay_of(Experiment experiment) {
+    experiment.cluster.files_follow_quorum = experiment.follows_quorum();
+    experiment.compare = false;
+    experiment.expectations.clear();
+    return experiment;
 }
 
 // Both runs begin their writes at the same times, but a daemon that wakes takes a moment.
@@ -114,15 +127,34 @@ std::vector<Gap> gaps_of(const Experiment& experiment, const Observation& seen) 
     return gaps;
 }
 
+void confirm_stuck_nodes(const Experiment& experiment, const Observation& seen, Duration more,
+                         std::vector<Gap>& gaps) {
+    const auto in_doubt = [](const Gap& gap) { return gap.stuck && !gap.reset_at; };
+    if (std::ranges::none_of(gaps, in_doubt)) {
+        return;
+    }
+    Experiment again = replay_of(experiment);
+    again.length += more;
+    const Observation later = run_experiment(again);
+    const std::vector<Gap> then = gaps_of(again, later);
+    for (std::uint32_t node = 0; node < gaps.size(); ++node) {
+        if (!in_doubt(gaps[node])) {
+            continue;
+        }
+        const bool recovers = std::ranges::any_of(later.nodes[node], [&](const NodeState& state) {
+            return state.at >= seen.length && state.writable;
+        });
+        gaps[node].stuck = then[node].reset_at || (then[node].stuck && !recovers);
+        gaps[node].reason = gaps[node].stuck ? then[node].reason : std::nullopt;
+    }
+}
+
 void add_following_resets(const Experiment& experiment, const Observation& seen,
                           std::vector<Gap>& gaps) {
     const auto spared = [&](std::uint32_t node) {
         return !gaps[node].reset_at && !gaps[node].stuck;
     };
-    Experiment again = experiment;
-    again.compare = false;
-    again.cluster.files_follow_quorum = experiment.follows_quorum();
-    again.expectations.clear();
+    Experiment again = replay_of(experiment);
     for (Incident& incident : again.timeline) {
         incident.until = std::min(incident.until.value_or(seen.length), seen.length);
     }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sim/experiment/observation.h"
+#include "sim/experiment/reason.h"
 
 namespace sim {
 
@@ -18,10 +19,18 @@ struct Gap {
     std::optional<Duration> reset_at{};
     bool stuck = false;          // when the run ends, the watchdog runs and the node cannot write
     bool reset_follows = false;  // see add_following_resets()
+    // Of the watchdog's time before `reset_at`, or else of the state in which the node is stuck.
+    std::optional<Reason> reason{};
 };
 
 // By node; empty if no HA ran.
 [[nodiscard]] std::vector<Gap> gaps_of(const Experiment& experiment, const Observation& seen);
+
+// A run may end in the middle of a failover. If a node is stuck and not reset, this plays the
+// experiment again for `more` time. The node stays stuck only if it cannot write then either, or
+// is reset first.
+void confirm_stuck_nodes(const Experiment& experiment, const Observation& seen, Duration more,
+                         std::vector<Gap>& gaps);
 
 // A reset takes its node's vote away. Where that may matter, this plays the experiment again with
 // those nodes losing power, and marks the others that are then reset too.

@@ -29,15 +29,18 @@ std::string files_text(const NodeState& state) {
 
 std::vector<std::string> changes_text(const NodeState& before, const NodeState& state,
                                       const Cluster& cluster) {
-    if (!state.up) {
-        return before.up ? std::vector<std::string>{"down"} : std::vector<std::string>{};
-    }
     std::vector<std::string> changes;
     const auto add = [&changes](bool happened, const std::string& what) {
         if (happened) {
             changes.push_back(what);
         }
     };
+    add(before.quarantined != state.quarantined,
+        state.quarantined ? "in quarantine" : "quarantine ends");
+    if (!state.up) {
+        add(before.up, "down");
+        return changes;
+    }
     add(!before.up, "totemd starts");
     add(before.frozen != state.frozen, state.frozen ? "frozen" : "running again");
     add(before.operational && !state.operational, "forming a new ring");

@@ -12,6 +12,27 @@
 
 namespace sim {
 
+// What keeps a node from writing. "cfsd" also stands for the model of pmxcfs.
+enum class Cause : std::uint8_t {
+    kNone,
+    kTotemdDown,
+    kHostFrozen,
+    kTotemdHung,
+    kCfsdDown,
+    kCfsdHung,
+    kNoRing,  // its ring is broken, or a new one is not ready yet
+    kNoQuorum,
+    kExchange,  // cfsd joins the others, or compares its state with theirs
+    kCatchingUp,
+    kDiskFull,
+    kTooFewReplicas,
+    kReadOnly,  // for another reason of cfsd
+    // No NodeState has these; reason_of() finds them.
+    kQuarantine,
+    kSlowDisk,
+    kSlowWrites,
+};
+
 // How a node is from `at` until its next state.
 struct NodeState {
     Duration at{};
@@ -26,6 +47,8 @@ struct NodeState {
     bool writable = false;
     // Why cfsd refuses writes; empty while it takes them, even if they have to wait.
     std::string read_only{};
+    Cause cause = Cause::kNone;  // the first that applies, in the order of the enum
+    bool quarantined = false;    // a running node says that it keeps this one out
 };
 
 struct MessageSample {
@@ -39,6 +62,13 @@ struct WriteSample {
     std::uint32_t node = 0;
     Duration at{};
     Duration latency{};  // until the reply; of an unanswered write, until the run or cfsd ended
+};
+
+// A node's file daemon waited noticeably for its disk.
+struct DiskWait {
+    std::uint32_t node = 0;
+    Duration from{};
+    Duration until{};
 };
 
 // An entry of the timeline as it happened.
@@ -72,6 +102,7 @@ struct Observation {
     std::vector<MessageSample> messages{};     // delivered ones, in the order of sending
     std::vector<WriteSample> writes{};         // acknowledged ones, in the order of their replies
     std::vector<WriteSample> failed_writes{};  // refused, timed out or unanswered for over 10 s
+    std::vector<DiskWait> disk_waits{};
     std::uint64_t messages_sent = 0;
     std::vector<Span> spans{};                      // parallel to Experiment::timeline
     std::vector<ExpectationResult> expectations{};  // parallel to Experiment::expectations

@@ -1,14 +1,17 @@
-// SampleLog: times the messages and the writes of an experiment.
+// SampleLog: times the messages, the writes and the waits for disks of an experiment.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "sim/experiment/observation.h"
 #include "sim/trace/checker.h"
+#include "sim/trace/store_record.h"
 #include "sim/workload/pmxcfs_program.h"
 
 namespace sim {
@@ -16,7 +19,7 @@ namespace sim {
 class SampleLog : public Checker {
   public:
     SampleLog(Findings& findings, std::uint32_t nodes)
-        : Checker("samples", findings), sent_(nodes) {}
+        : Checker("samples", findings), sent_(nodes), storing_since_(nodes) {}
 
     using Checker::on;
     // Each node has one sending client, which never restarts: its numbers count from 1.
@@ -52,7 +55,16 @@ class SampleLog : public Checker {
         }
         open_.erase(event.ticket);
     }
+    void on(const StoreStep& event) override {
+        std::optional<Instant>& since = storing_since_[event.where.node];
+        if (event.kind == StoreStep::Kind::kAdded) {
+            since = since.value_or(event.where.at);
+        } else if (event.kind == StoreStep::Kind::kReported) {
+            end_storing(event.where.node, event.where.at);
+        }
+    }
     void on(const FilesFailed& event) override {
+        end_storing(event.where.node, event.where.at);
         std::erase_if(open_, [&](const auto& write) {
             if (write.second.node == event.where.node) {
                 failed_.push_back(ended(write.second, event.where));
@@ -62,7 +74,10 @@ class SampleLog : public Checker {
     }
 
     // Time 0.
-    void start(Instant now) { started_ = now; }
+    void start(Instant now) {
+        started_ = now;
+        disk_waits_.clear();
+    }
     // The model's writes are no events, since the checkers of the files would judge them.
     void add(std::uint32_t node, const PmxcfsProgram& model, Instant now) {
         for (const PmxcfsProgram::Write& write : model.writes()) {
@@ -72,9 +87,16 @@ class SampleLog : public Checker {
                 (write.done ? writes_ : failed_).push_back(sample);
             }
         }
+        for (const auto& [from, until] : model.checkpoints()) {
+            add_disk_wait({node, from - started_, until - started_});
+        }
     }
     // Moves the samples into `observation`.
     void finish(Instant now, Observation& observation) {
+        for (std::uint32_t node = 0; node < storing_since_.size(); ++node) {
+            end_storing(node, now);
+        }
+        observation.disk_waits = std::move(disk_waits_);
         for (const auto& [ticket, write] : open_) {
             if (const WriteSample sample = ended(write, {now}); sample.latency > kReplyMax) {
                 failed_.push_back(sample);
@@ -90,7 +112,18 @@ class SampleLog : public Checker {
 
   private:
     static constexpr std::chrono::seconds kReplyMax{10};
+    static constexpr std::chrono::milliseconds kNoticedDiskWait{100};
 
+    void add_disk_wait(const DiskWait& wait) {
+        if (wait.until - wait.from >= kNoticedDiskWait) {
+            disk_waits_.push_back(wait);
+        }
+    }
+    void end_storing(std::uint32_t node, Instant now) {
+        if (const auto since = std::exchange(storing_since_[node], std::nullopt)) {
+            add_disk_wait({node, *since - started_, now - started_});
+        }
+    }
     [[nodiscard]] Duration since_start(const Where& where) const { return where.at - started_; }
     [[nodiscard]] WriteSample ended(const WriteSample& write, const Where& where) const {
         return {write.node, write.at, since_start(where) - write.at};
@@ -103,6 +136,8 @@ class SampleLog : public Checker {
     std::map<std::uint64_t, WishRef> wishes_;     // likewise
     std::vector<WriteSample> writes_;
     std::vector<WriteSample> failed_;
+    std::vector<std::optional<Instant>> storing_since_;  // by node, while its replica waits
+    std::vector<DiskWait> disk_waits_;
 };
 
 }  // namespace sim

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/experiment/setup.h"
+#include "sim/trace/link_record.h"
 
 namespace sim {
 
@@ -29,6 +30,43 @@ const char* refusal_of(SimNode& node, bool quorate) {
     const cfs::Obstacle obstacle = replica->status().obstacle;
     const bool takes = obstacle == cfs::Obstacle::kNone || obstacle == cfs::Obstacle::kExchange;
     return takes ? "" : cfs::to_string(obstacle);
+}
+
+Cause cause_in_daemons(SimNode& node) {
+    if (!node.alive()) {
+        return Cause::kTotemdDown;
+    }
+    if (node.paused()) {
+        return node.client(0).paused() ? Cause::kHostFrozen : Cause::kTotemdHung;
+    }
+    if (node.clients() <= kCfsd) {
+        return Cause::kNone;
+    }
+    if (node.files() != nullptr ? node.files()->replica() == nullptr
+                                : node.pmxcfs()->client() == nullptr) {
+        return Cause::kCfsdDown;
+    }
+    return node.client(kCfsd).paused() ? Cause::kCfsdHung : Cause::kNone;
+}
+
+// Of a node that is in a ring with quorum, and cannot write.
+Cause cause_in_files(cfs::Obstacle obstacle) {
+    switch (obstacle) {
+        case cfs::Obstacle::kNone:
+        case cfs::Obstacle::kNoQuorum:  // cfsd has not heard of the ring yet
+        case cfs::Obstacle::kStarting:
+        case cfs::Obstacle::kExchange:
+        case cfs::Obstacle::kStalled:
+            return Cause::kExchange;
+        case cfs::Obstacle::kBehind:
+            return Cause::kCatchingUp;
+        case cfs::Obstacle::kDiskFull:
+            return Cause::kDiskFull;
+        case cfs::Obstacle::kInsufficient:
+            return Cause::kTooFewReplicas;
+        default:
+            return Cause::kReadOnly;
+    }
 }
 
 using States = std::vector<NodeState>;
@@ -113,6 +151,49 @@ void StateLog::on(const TokenTaken& event) {
     followed.stalled = followed.stalled && broken(followed.reading.members);
 }
 
+// A node also reports its own quarantine, but keeps saying so while it hears nothing new.
+void StateLog::on(const ContactChanged& event) {
+    const std::uint32_t peer = totem::raw(event.peer) - 1;
+    if (event.kind != totem::TraceKind::kWithdrawn || peer == event.where.node) {
+        return;
+    }
+    NodeMask& by = followed_.at(peer).quarantined_by;
+    by = event.value != 0 ? by | mask_of(event.where.node) : by & ~mask_of(event.where.node);
+    reported_ |= mask_of(peer);
+}
+
+void StateLog::on(const Started& event) {
+    for (Followed& followed : followed_) {
+        followed.quarantined_by &= ~mask_of(event.where.node);
+    }
+}
+
+bool StateLog::reaches_outsider(std::uint32_t node, NodeMask members) const {
+    for (std::uint32_t other = 0; other < nodes_->size(); ++other) {
+        const SimNode& outsider = *(*nodes_)[other];
+        if ((members & mask_of(other)) == 0 && outsider.alive() && !outsider.paused() &&
+            network_->connected(node, other) && network_->connected(other, node)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+Cause StateLog::cause_of(std::uint32_t index, const Reading& reading) const {
+    SimNode& node = *(*nodes_)[index];
+    if (const Cause cause = cause_in_daemons(node); cause != Cause::kNone) {
+        return cause;
+    }
+    if (!reading.operational || followed_[index].stalled || node.stack()->stack().synchronising()) {
+        return Cause::kNoRing;
+    }
+    if (!reading.quorate) {
+        return reaches_outsider(index, reading.members) ? Cause::kNoRing : Cause::kNoQuorum;
+    }
+    return node.files() == nullptr ? Cause::kExchange
+                                   : cause_in_files(node.files()->replica()->status().obstacle);
+}
+
 StateLog::Reading StateLog::read(std::uint32_t index) {
     SimNode& node = *(*nodes_)[index];
     Followed& followed = followed_[index];
@@ -137,10 +218,21 @@ StateLog::Reading StateLog::read(std::uint32_t index) {
         reading.writable = followed.known_to_cfsd == reading.ring &&
                            node.files()->replica()->status().obstacle == cfs::Obstacle::kNone;
     }
+    reading.cause = reading.writable ? Cause::kNone : cause_of(index, reading);
+    reading.quarantined =
+        std::ranges::any_of(nodes_of_mask(followed.quarantined_by),
+                            [this](std::uint32_t other) { return (*nodes_)[other]->alive(); });
     return reading;
 }
 
 void StateLog::look(Instant now, std::uint32_t node) {
+    follow(now, node);
+    for (const std::uint32_t peer : nodes_of_mask(std::exchange(reported_, 0))) {
+        follow(now, peer);
+    }
+}
+
+void StateLog::follow(Instant now, std::uint32_t node) {
     const Reading reading = read(node);
     if (!(reading == followed_[node].reading)) {
         followed_[node].reading = reading;
@@ -152,7 +244,7 @@ void StateLog::look_at_all(Instant now) {
     for (std::uint32_t node = 0; node < followed_.size(); ++node) {
         Followed& followed = followed_[node];
         followed.stalled = followed.stalled || hindered(followed.reading.members);
-        look(now, node);
+        follow(now, node);
     }
 }
 
@@ -186,7 +278,9 @@ void StateLog::keep(Instant now, std::uint32_t node) {
                       .members = nodes_of_mask(reading.members),
                       .quorate = reading.quorate,
                       .writable = reading.writable,
-                      .read_only = reading.read_only});
+                      .read_only = reading.read_only,
+                      .cause = reading.cause,
+                      .quarantined = reading.quarantined});
 }
 
 bool StateLog::formed(NodeMask nodes) const {

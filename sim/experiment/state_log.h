@@ -19,6 +19,8 @@ class StateLog : public Checker {
 
     using Checker::on;
     void on(const TokenTaken& event) override;
+    void on(const ContactChanged& event) override;
+    void on(const Started& event) override;
 
     // After an event of this node.
     void look(Instant now, std::uint32_t node);
@@ -42,15 +44,22 @@ class StateLog : public Checker {
         RingId ring{};
         NodeMask members = 0;
         const char* read_only = "";
+        Cause cause = Cause::kNone;
+        bool quarantined = false;
         friend bool operator==(const Reading&, const Reading&) = default;
     };
     struct Followed {
         Reading reading;
         bool stalled = false;    // a fault broke its ring, and no token has come since
         RingId known_to_cfsd{};  // before that, cfsd's status is about an earlier ring
+        NodeMask quarantined_by = 0;
     };
 
     [[nodiscard]] Reading read(std::uint32_t index);
+    [[nodiscard]] Cause cause_of(std::uint32_t index, const Reading& reading) const;
+    // Frames can pass both ways between it and a running node that is not among `members`.
+    [[nodiscard]] bool reaches_outsider(std::uint32_t node, NodeMask members) const;
+    void follow(Instant now, std::uint32_t node);
     // One of these members does not run, or no relay connects it with the others.
     [[nodiscard]] bool broken(NodeMask members) const;
     // That, or the token needs a relay, which takes a moment to begin.
@@ -60,6 +69,7 @@ class StateLog : public Checker {
     const SimNodes* nodes_;
     const PacketNetwork* network_;
     std::vector<Followed> followed_;
+    NodeMask reported_ = 0;  // another node has changed its mind on their quarantine
     std::optional<Instant> started_;
     std::map<RingId, std::uint64_t> ring_numbers_;
     std::vector<std::vector<NodeState>> states_;

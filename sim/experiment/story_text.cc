@@ -68,7 +68,7 @@ std::string story_text(const Experiment& story) {
     if (cluster.totem.timers.token_coefficient != Cluster{}.totem.timers.token_coefficient) {
         out << "token_coefficient = " << cluster.totem.timers.token_coefficient << '\n';
     }
-    out << "\n[quorum]\nfiles_follow_quorum = true\n"
+    out << "\n[quorum]\nfiles_follow_quorum = " << (story.follows_quorum() ? "true\n" : "false\n")
         << (cluster.quorum.device.model.empty() ? "" : "device = \"ffsplit\"\n");
     out << "\n[workload]\nmessages = \"" << story.workload.messages_per_second
         << "/s\"\nwrites = \"" << story.workload.writes_per_second << "/s\"\n";

@@ -34,7 +34,7 @@ struct Figure {
 };
 
 // What a stretch of a lane shows. The page has a colour for each.
-enum class State : std::uint8_t { kWhole, kPart, kYes, kWaiting, kNo, kDown };
+enum class State : std::uint8_t { kWhole, kPart, kYes, kWaiting, kNo, kDown, kQuarantine };
 
 // Times are seconds from the start of the run.
 struct Span {

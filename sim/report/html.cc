@@ -84,7 +84,7 @@ std::string verdict_html(const Answer& answer) {
 double rounded(double value) { return std::round(value * 1e4) / 1e4; }
 
 Json spans_json(const std::vector<Span>& spans) {
-    constexpr std::array<const char*, 6> kStates{"whole", "part", "yes", "waiting", "no", "down"};
+    constexpr std::array kStates{"whole", "part", "yes", "waiting", "no", "down", "quarantine"};
     Json list = Json::array();
     for (const Span& span : spans) {
         list.push_back({{"from", rounded(span.from)},

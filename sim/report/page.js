@@ -14,6 +14,7 @@ const TRACKS = ["ring", "quorum", "files"];
 const LEGEND = [
     ["whole", "ring of all nodes"], ["part", "smaller ring"], ["yes", "quorum, writable"],
     ["waiting", "ring forms, writes wait"], ["no", "no quorum, read-only"], ["down", "node is down"],
+    ["quarantine", "in quarantine: the others keep it out"],
 ];
 
 function add(parent, tag, className, text) {

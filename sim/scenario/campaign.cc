@@ -13,6 +13,7 @@
 #include "sim/model/partitions.h"
 #include "sim/model/profile.h"
 #include "sim/model/timers.h"
+#include "sim/scenario/run_summary.h"
 #include "sim/scenario/workers.h"
 #include "totem/core/check.h"
 
@@ -86,7 +87,21 @@ struct Totals {
     Coverage coverage;
     Tally tally;
     FilesDone files;
+    RunSummary summary;
 };
+
+// As run_scenario(), and it fills in `played`.
+Outcome play(const Scenario& scenario, bool log, bool trace, Played& played) {
+    World world(scenario.options, scenario.schedule);
+    world.recorder().add_checker<FaultCounter>(played);
+    if (log || trace) {
+        world.recorder().set_log(print, trace);
+    }
+    Outcome outcome = world.run();
+    played.options = scenario.options;
+    played.length = world.now().time_since_epoch();
+    return outcome;
+}
 
 // Whether the seed did enough to prove anything.
 bool counts(const Outcome& outcome, const Request& request) {
@@ -130,15 +145,18 @@ void add(Totals& totals, const Outcome& outcome, const Request& request) {
     totals.counted += counts(outcome, request) ? 1 : 0;
 }
 
+void print_totals(const Totals& totals) {
+    print("seeds " + std::to_string(totals.seeds) + ", counted " + std::to_string(totals.counted) +
+          ", violations " + std::to_string(totals.violations) + ", rings installed " +
+          std::to_string(totals.rings) + ", deliveries " + std::to_string(totals.deliveries));
+}
+
 // Rates are per second of processor time: what one core of its own would do.
-void print_totals(const Totals& totals, std::clock_t took) {
+void print_counters(const Request& request, const Totals& totals, std::clock_t took) {
     const double elapsed = static_cast<double>(took + 1) / CLOCKS_PER_SEC;
     const auto rate = [elapsed](std::uint64_t count) {
         return std::to_string(static_cast<std::uint64_t>(static_cast<double>(count) / elapsed));
     };
-    print("seeds " + std::to_string(totals.seeds) + ", counted " + std::to_string(totals.counted) +
-          ", violations " + std::to_string(totals.violations) + ", rings installed " +
-          std::to_string(totals.rings) + ", deliveries " + std::to_string(totals.deliveries));
     print("events " + std::to_string(totals.events) + ", " + rate(totals.events) + " events/s, " +
           rate(totals.seeds * 3600) + " seeds/hour");
     const auto torn = std::chrono::duration_cast<seconds>(totals.torn).count();
@@ -170,6 +188,9 @@ void print_totals(const Totals& totals, std::clock_t took) {
               std::to_string(files.exceptions));
     }
     print(totals.coverage.text());
+    if (draws_quorum(request.profile)) {
+        print(totals.coverage.features_text());
+    }
 }
 
 void print_seed(const Request& request, std::uint64_t seed, const Outcome& outcome) {
@@ -231,7 +252,9 @@ void note_late_faults(const Scenario& scenario) {
 bool judge_shares(const Request& request, const Tally& tally) {
     const std::vector<std::string> missed = shortfalls(tally, request.floors);
     if (!request.on_seed) {
-        print("counted checks (those of each frame and delivery are made, but not counted):");
+        print(
+            "Checks that are counted (those of each frame and delivery are made, but not "
+            "counted):");
         std::ranges::for_each(share_lines(tally), print);
         std::ranges::for_each(missed, print);
         if (request.layer == Layer::kRing && request.profile.ends_with("files")) {
@@ -239,6 +262,13 @@ bool judge_shares(const Request& request, const Tally& tally) {
         }
     }
     return missed.empty();
+}
+
+int conclude(const Request& request, bool failed) {
+    if (!request.on_seed) {
+        print(failed ? "\nfailed" : "\npassed: no property was violated");
+    }
+    return failed ? 1 : 0;
 }
 
 // The file's faults under each seed, from its own on.
@@ -252,6 +282,7 @@ int run_file(Request request) {
     print_seed_range(request);
     std::uint64_t violations = 0;
     Tally tally;
+    RunSummary summary;
     for (std::uint64_t run = 0; run < request.seeds && (violations == 0 || request.keep_going);
          ++run) {
         const std::uint64_t seed = request.first_seed + run;
@@ -265,12 +296,17 @@ int run_file(Request request) {
             note_late_faults(*scenario);
         }
         name_run_for_checks(replay_command(request, seed));
-        const Outcome outcome = run_scenario(*scenario, request.log, request.trace);
+        Played played;
+        const Outcome outcome = play(*scenario, request.log, request.trace, played);
+        summary.add(played, outcome);
         print_seed(request, seed, outcome);
         violations += outcome.violation ? 1 : 0;
         add_tally(tally, outcome.tally);
     }
-    return judge_shares(request, tally) && violations == 0 ? 0 : 1;
+    if (!request.on_seed) {
+        print('\n' + summary.text());
+    }
+    return conclude(request, !judge_shares(request, tally) || violations != 0);
 }
 
 Totals run_drawn_seeds(const Request& request) {
@@ -279,8 +315,9 @@ Totals run_drawn_seeds(const Request& request) {
     totem::set_check_handler(on_failed_check);
     Totals totals;
     ProgressLine progress(request.seeds);
-    const auto take = [&](std::uint64_t seed, const Outcome& outcome) {
+    const auto take = [&](std::uint64_t seed, const Played& played, const Outcome& outcome) {
         add(totals, outcome, request);
+        totals.summary.add(played, outcome);
         if (outcome.violation || outcome.miss || request.hashes || request.seeds == 1 ||
             request.enforce) {
             progress.clear();  // a line may be printed
@@ -294,9 +331,12 @@ Totals run_drawn_seeds(const Request& request) {
     run_in_order(request.seeds + spare, logs ? 1 : request.jobs, [&](std::uint64_t run) -> Finish {
         const std::uint64_t seed = request.first_seed + run;
         checked_seed() = replay_command(request, seed);
-        Outcome outcome = run_scenario(draw_scenario(request, seed), request.log, request.trace);
+        Played played;
+        Outcome outcome = play(draw_scenario(request, seed), request.log, request.trace, played);
         checked_seed().clear();
-        return [&take, seed, outcome = std::move(outcome)] { return take(seed, outcome); };
+        return [&take, seed, played = std::move(played), outcome = std::move(outcome)] {
+            return take(seed, played, outcome);
+        };
     });
     return totals;
 }
@@ -359,11 +399,8 @@ std::string replay_command(const Request& request, std::uint64_t seed) {
 }
 
 Outcome run_scenario(const Scenario& scenario, bool log, bool trace) {
-    World world(scenario.options, scenario.schedule);
-    if (log || trace) {
-        world.recorder().set_log(print, trace);
-    }
-    return world.run();
+    Played played;
+    return play(scenario, log, trace, played);
 }
 
 int run_campaign(const Request& request) {
@@ -376,9 +413,10 @@ int run_campaign(const Request& request) {
     const auto missing = missing_rows(request, totals.coverage);
     const bool too_little = request.enforce && totals.counted < request.seeds;
     if (!request.on_seed) {
-        print_totals(totals, std::clock() - begin);
-        if (draws_quorum(request.profile)) {
-            print(totals.coverage.features_text());
+        print('\n' + totals.summary.text());
+        print_totals(totals);
+        if (request.counters) {
+            print_counters(request, totals, std::clock() - begin);
         }
         for (const std::string& row : missing) {
             print("never happened: " + row);
@@ -389,11 +427,7 @@ int run_campaign(const Request& request) {
     }
     const bool holes = request.enforce && !missing.empty();
     const bool checked_enough = judge_shares(request, totals.tally);
-    const bool failed = totals.violations != 0 || too_little || holes || !checked_enough;
-    if (!request.on_seed) {
-        print(failed ? "failed" : "passed: no property was violated");
-    }
-    return failed ? 1 : 0;
+    return conclude(request, totals.violations != 0 || too_little || holes || !checked_enough);
 }
 
 }  // namespace sim

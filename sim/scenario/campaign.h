@@ -42,6 +42,7 @@ struct Request {
     bool log = false;         // print faults, rings, quorum and the files' status
     bool trace = false;       // print every event
     bool hashes = false;      // print the trace hash of every seed
+    bool counters = false;    // print rates, histograms and what the seeds covered
     std::string scenario;     // run this file and not seeds
     unsigned jobs = 1;        // seeds that run at a time; the output is the same
     // If set, it gets the outcome of each seed, in order, and nothing is printed but errors.

@@ -72,6 +72,7 @@ void PmxcfsProgram::hear(Instant now, const totem::client::News& news) {
         if (++changes_ % kChangesPerCheckpoint == 0) {
             checkpoint_ends_ =
                 std::max({now, checkpoint_ends_, stalled_until_}) + kSyncsPerCheckpoint * sync_;
+            checkpoints_.emplace_back(now, checkpoint_ends_);
         }
         if (message->own_tag) {
             finish(now, *message->own_tag, quorate_);

@@ -45,6 +45,9 @@ class PmxcfsProgram final : public Program {
         writes_.push_back({.began = now, .bytes = bytes, .changes_left = replace ? 3U : 1U});
     }
     [[nodiscard]] const std::vector<Write>& writes() const noexcept { return writes_; }
+    // When each began, and when it ends.
+    using Checkpoints = std::vector<std::pair<Instant, Instant>>;
+    [[nodiscard]] const Checkpoints& checkpoints() const noexcept { return checkpoints_; }
     [[nodiscard]] HaAgent& ha() noexcept { return ha_; }
     void set_disk_latency(Duration latency) { sync_ = latency; }
     void stall_until(Instant end) { stalled_until_ = end; }
@@ -70,6 +73,7 @@ class PmxcfsProgram final : public Program {
     Duration sync_{};
     Instant stalled_until_{};
     Instant checkpoint_ends_{};
+    Checkpoints checkpoints_;
     std::vector<std::pair<std::uint64_t, bool>> replies_;  // that wait for it: ticket and success
     std::vector<std::uint64_t> queued_;                    // tickets
     std::vector<std::uint64_t> open_;                      // tickets

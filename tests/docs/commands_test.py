@@ -42,11 +42,12 @@ OTHERWISE = {
     "cmake --install build": (FRESH_ROOT_TEST, "mapfile -t steps"),
     "cmake -B build && cmake --build build -j2 --target totem-sim": (FRESH_ROOT_TEST, "README.md"),
     "cmake --build build --target uninstall": ("packaging/install_test", '--build "$build" --target uninstall'),
-    "build/bin/totem-sim run --nodes 5 --seed 1 --seconds 60 --faults full":
+    "build/bin/totem-sim run --nodes 5 --seed 1 --seconds 60 --faults files":
         ("tests/e2e/readme_test.py", "def test_without_root"),
-    "build/bin/totem-sim latency --nodes 3 --round-trip 2ms,40ms":
+    "build/bin/totem-sim latency --nodes 3 --round-trip 2ms,40ms --files-follow-quorum yes":
         ("tests/e2e/readme_test.py", "def test_without_root"),
-    "build/bin/totem-sim partition --nodes 5 --sites 2 --latency 8ms --loss 0.5% --report cut.html":
+    "build/bin/totem-sim partition --nodes 5 --sites 2 --latency 8ms --loss 0.5% --files-follow-quorum yes "
+    "--report cut.html":
         ("tests/sim/commands_test.py", "def test_the_readme_shows_what_its_command_prints"),
     "dpkg-deb -x /root/quorate-totemd_*.deb /root/unpacked": (MOVE_CLUSTER, "= readme_commands(package)"),
     "/root/unpacked/usr/sbin/quorate-move check": ("tests/e2e/move_test.py", "/usr/sbin/quorate-move check"),

@@ -1,6 +1,8 @@
 // The parts of the administrator's commands that need no run, or only short ones.
 #include <atomic>
 #include <chrono>
+#include <filesystem>
+#include <fstream>
 #include <numeric>
 #include <set>
 
@@ -11,9 +13,11 @@
 #include "sim/ask/setup.h"
 #include "sim/ask/timeouts.h"
 #include "sim/ask/words.h"
+#include "sim/experiment/reason.h"
 #include "sim/network/neighbours.h"
 #include "sim/report/answer.h"
 #include "sim/scenario/workers.h"
+#include "tests/sim/scratch_file.h"
 
 namespace sim::ask {
 namespace {
@@ -42,6 +46,42 @@ TEST(AskSetup, SidesAreNamedByIdNameRangeOrSite) {
     EXPECT_EQ(*parse_sides(cluster, "node2, 1/3-4"),
               (std::vector<NodeList>{{0, 1}, {2, 3}, {4, 5}}));
     EXPECT_EQ(ids_of(cluster, {0, 2, 3, 4, 5}), "1,3-6");
+}
+
+TEST(AskSetup, AFileOnAProxmoxNodeGetsTheDefaultOfCfsd) {
+    const auto follows = [](const std::string& program, const std::string& line, ask::Setup setup) {
+        setup.root = scratch_file("host-with-" + program);
+        std::filesystem::create_directories(setup.root + "/usr/bin");
+        std::ofstream(setup.root + "/usr/bin/" + program) << '\n';
+        setup.config = setup.nodes ? "" : setup.root + "/corosync.conf";
+        std::ofstream(setup.root + "/corosync.conf")
+            << "totem {\nversion: 2\ncluster_name: test\n}\nnodelist {\n"
+            << "node {\nnodeid: 1\nring0_addr: 10.0.0.1\n}\n"
+            << "node {\nnodeid: 2\nring0_addr: 10.0.0.2\n}\n}\n"
+            << "quorum {\nprovider: corosync_votequorum\n"
+            << line << "\n}\n";
+        return make_experiment(setup)->follows_quorum();
+    };
+    EXPECT_TRUE(follows("pmxcfs.distrib", "", {}));
+    EXPECT_TRUE(follows("pveversion", "", {}));
+    EXPECT_FALSE(follows("ls", "", {}));
+    EXPECT_TRUE(follows("ls", "", {.compare = true}));
+    EXPECT_FALSE(follows("pmxcfs.distrib", "", {.nodes = 3}));
+    EXPECT_FALSE(follows("pmxcfs.distrib", "files_follow_quorum: no", {}));
+    EXPECT_FALSE(follows("pmxcfs.distrib", "", {.files_follow_quorum = false}));
+    EXPECT_TRUE(follows("ls", "files_follow_quorum: no", {.files_follow_quorum = true}));
+}
+
+TEST(Reason, QuarantineOutranksTheRingsThatLedToIt) {
+    const auto main_cause = [](Cause before, Duration quarantined_at) {
+        Observation seen{.length = 60s};
+        seen.nodes.push_back(
+            {{.cause = before}, {.at = quarantined_at, .cause = before, .quarantined = true}});
+        return reason_of({}, seen, 0, 0s, 60s).parts.front().cause;
+    };
+    EXPECT_EQ(main_cause(Cause::kNoRing, 35s), Cause::kQuarantine);
+    EXPECT_EQ(main_cause(Cause::kNoRing, 50s), Cause::kNoRing);
+    EXPECT_EQ(main_cause(Cause::kNoQuorum, 35s), Cause::kNoQuorum);
 }
 
 TEST(AskFailures, ASmallClusterHasEachSplitOnce) {

@@ -220,7 +220,7 @@ class Latency(SimulatorTest):
         self.assertLess(2 * one["writes"]["p50_ms"], three["writes"]["p50_ms"])
 
     def test_heavy_loss_breaks_the_ring_within_the_rule(self):
-        self.assertIn("Keeping the manual's rule of 2 ms is not enough",
+        self.assertIn("Keeping Proxmox VE's rule of 2 ms is not enough",
                       self.text("latency --nodes 3 --latency 1ms --loss 75% --token 150ms", 1))
 
 
@@ -308,7 +308,7 @@ class Output(SimulatorTest):
 
     def test_a_short_file_that_is_no_seed_file_is_a_scenario(self):
         self.write("device.toml", 'nodes = 2\n[quorum]\ndevice = "ffsplit"')
-        self.assertIn("No guarantee of the cluster was violated", self.text("run device.toml"))
+        self.assertIn("quorum and files found no violation", self.text("run device.toml"))
         self.write("typo.toml", 'nodes = 3\nlenght = "20s"')
         self.refused("run typo.toml", "length")
 

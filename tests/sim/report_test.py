@@ -74,6 +74,13 @@ class Report(SimulatorTest):
         self.assertEqual([chart["points"] for chart in seen["charts"]], [[3] * 4] * 6)
         self.assertIn("the rule of 2 ms", seen["words"])
 
+    def test_quarantine_and_the_reason_for_a_reset(self):
+        self.write("flapping.toml", 'nodes = 3\nlength = "80s"\nlink = [{ between = [3, [1, 2]], rtt = "600ms" }]\n'
+                   'fault = [{ kind = "cut", between = [3, [1, 2]], at = "5s", for = "6s", every = "8s" }]')
+        seen = self.page("run flapping.toml --files-follow-quorum yes")
+        self.assertIn("in quarantine", seen["words"])
+        self.assertIn("The main cause for node3 is quarantine", seen["text"])
+
     def test_plan(self):
         self.assertIn("watchdog", self.page("plan --nodes 5 --latency 4ms --token 20s", 1)["words"])
 

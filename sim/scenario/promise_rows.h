@@ -1,0 +1,11 @@
+// The first table of docs/internals/properties.md, which the build copies.
+#pragma once
+
+#include <string_view>
+
+namespace sim {
+
+// One line "| sentence | properties |" for each promise.
+[[nodiscard]] std::string_view promise_rows();
+
+}  // namespace sim
