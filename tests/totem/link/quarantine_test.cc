@@ -355,6 +355,13 @@ TEST_F(QuarantineTest, WaitsLongerAfterUpToThreeRestarts) {
     EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
 }
 
+TEST_F(QuarantineTest, BeginsAtTheSecondRestartIfTheThirdWouldBeTooLate) {
+    restart(1, 15s);
+    EXPECT_FALSE(ever_quarantined(1));
+    restart(1, 1s);
+    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
+}
+
 TEST_F(QuarantineTest, TakesARebootForASingleBreak) {
     pass(20s, between(3, {1, 2}));
     restart(1, 5s);
