@@ -57,11 +57,12 @@ class Steadiness {
         kSuspect,      // breaks are blamed on it, and no ring has served since
         kQuarantined,  // it is kept out, and no ring has served without it yet
         kProbation,    // it is kept out while the others renew their locks
+        kBarred,       // it is kept out, and the others cannot afford another try
     };
 
     [[nodiscard]] bool gone(Instant now, const Timing& timing) const;
     void on_blamed(Instant now, const Round& round, const Timing& timing);
-    void on_served();
+    void on_served(Instant at);
     void release();
 
     State state_ = State::kSteady;

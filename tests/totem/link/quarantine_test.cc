@@ -237,6 +237,18 @@ TEST_F(QuarantineTest, GivesNoTryWhileTheOthersDoNotServe) {
     EXPECT_TRUE(admitted());
 }
 
+TEST_F(QuarantineTest, GivesNoTryAfterAWaitThatTheOthersCannotAfford) {
+    starve();
+    flap(20s);
+    serves = true;
+    for (int time = 0; time < 5; ++time) {
+        break_line(20s);
+        EXPECT_FALSE(admitted());
+    }
+    pass(6s, nothing);
+    EXPECT_TRUE(admitted());
+}
+
 TEST_F(QuarantineTest, BeginsAgainIfTheTryStarvesTheRing) {
     starve();
     serves = true;
