@@ -44,5 +44,6 @@ set_tests_properties(sim_enforce PROPERTIES PASS_REGULAR_EXPRESSION "seeds 101, 
 add_test(NAME sim_commands COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py -v)
 add_test(NAME sim_twins COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/twins_test.py -v)
 add_test(NAME sim_flapping_line COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/flapping_line_test.py -v)
+add_test(NAME sim_quarantine COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/quarantine_test.py -v)
 add_test(NAME sim_answers COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/answers_test.py -v)
-set_tests_properties(sim_flapping_line sim_commands sim_twins sim_answers PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
+set_tests_properties(sim_flapping_line sim_quarantine sim_commands sim_twins sim_answers PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
