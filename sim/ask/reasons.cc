@@ -68,6 +68,19 @@ CauseWords words_of(const Cluster& cluster, const ReasonPart& part) {
     return {};
 }
 
+// Empty unless the timers alone can fill much of the gap.
+std::string long_timers_sentence(const Cluster& cluster, const Reason& reason) {
+    const auto timers = cluster.timers();
+    const std::chrono::milliseconds token{timers.token};
+    if (reason.parts.front().cause != Cause::kNoRing || 4 * token < reason.until - reason.from) {
+        return "";
+    }
+    return " The timeouts are long: a ring can wait for a silent node for a token of " +
+           duration_text(token) + " and a consensus of " +
+           duration_text(std::chrono::milliseconds{timers.consensus}) +
+           ". totem-sim plan suggests others.";
+}
+
 std::string moment_text(Duration at) {
     constexpr std::chrono::milliseconds kStep{100};
     const auto tenths = (at + kStep / 2) / kStep;
@@ -153,6 +166,7 @@ std::vector<std::string> ResetReasons::sentences() const {
             2 * parts[1].time >= parts[0].time) {
             all.back() += " The second cause is " + words_of(*cluster_, parts[1]).name + '.';
         }
+        all.back() += long_timers_sentence(*cluster_, *group->reason);
         // Groups in a row that have the same faults share this sentence.
         const std::string faults = faults_sentence(*group->reason);
         const auto next = std::next(group);

@@ -67,6 +67,11 @@ class RandomFaults(SimulatorTest):
                     break
             self.assertEqual(wanted, set(), profile)
 
+    def test_a_run_without_a_split_does_not_claim_that_one_side_kept_quorum(self):
+        checked, left = self.promises("--faults calm --seconds 10")
+        self.assertNotIn("split", " ".join(checked))
+        self.assertIn("Only one side of a split", " ".join(left))
+
     def test_the_list_explains_every_profile(self):
         names = re.search(r"one of: (.*)", self.attempt("run --faults none").stderr).group(1).split(", ")
         text = self.text("run --faults list")
@@ -175,6 +180,15 @@ class Resets(SimulatorTest):
         # Each node is alone and without quorum, but no fault has cut it off.
         self.scenario('kind = "degrade", latency = "2s", at = "10s"')
         self.assertEqual(set(self.causes().values()), {"no-ring"})
+
+    def test_long_timeouts_are_named(self):
+        self.write("story.toml", """nodes = 3
+            length = "80s"
+            totem = { token = "30s", fast_exclusion = false }
+            fault = [{ kind = "power-off", nodes = 3, at = "5s" }]""")
+        self.assertRegex(flat(self.text("run story.toml")), "did not form: .* timeouts are long: .* token of 30.. s")
+        self.scenario('kind = "degrade", latency = "2s", at = "10s"')
+        self.assertNotIn("timeouts are long", flat(self.text("run story.toml")))
 
     def test_hosts_and_daemons_that_do_not_run(self):
         for kind, cause in (("freeze", "frozen"), ("hang", "totemd-hung"), ("stop", "totemd-down"),
