@@ -10,9 +10,8 @@ log=/var/log/quorate-move.log
 run_lock=/run/quorate-move.lock step_lock=/run/quorate-move.step
 control='' # the control file of the package that is to be installed
 
-# The exit statuses of a turn.
+# The exit statuses of a turn. 1 is left to the shell, which ends with it after an error such as an unset variable.
 turn_done=0           # the node has the package
-turn_broken=1         # the shell has ended it, as for an unset variable
 turn_cluster_shrunk=2 # it has the package, but another node or the quorum device has left
 turn_out_of_service=3 # it has its previous package, but is not as it was
 turn_unfinished=4     # it could not be put back, and keeps its notes for a repeat

@@ -197,7 +197,7 @@ take_turns() {
                 stop_here "$node could not take $package, and could not be put back. See $log there, fix the cause," \
                     "and run this again."
                 ;;
-            "$turn_broken") stop_here "The turn of $node broke off. See $log there, and run this again." ;;
+            1) stop_here "The turn of $node broke off. See $log there, and run this again." ;;
             *) stop_here "The connection to $node was lost during its turn. Run this again once it answers." ;;
         esac
     done

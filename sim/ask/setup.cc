@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "sim/ask/preflight.h"
-#include "totem/host/follow_quorum.h"
 
 namespace sim::ask {
 
@@ -155,7 +154,7 @@ void override_timer(std::uint32_t& timer, const std::optional<Duration>& given) 
 // cfsd knows such a node by what its package has diverted, but that need not be installed yet.
 bool is_proxmox_node(const std::string& root) {
     std::error_code ignored;
-    return totem::host::follow_quorum(std::nullopt, root).on ||
+    return std::filesystem::exists(root + "/usr/bin/pmxcfs.distrib", ignored) ||
            std::filesystem::exists(root + "/usr/bin/pveversion", ignored);
 }
 
