@@ -176,6 +176,9 @@ describe_failover() {
 }
 
 check() {
+    local which
+    which=$(having unfinished yes) && remark "$which: an earlier move is unfinished, so the node may be out of the" \
+        "cluster, and quorum was not checked. Repeat that command."
     check_cluster
     check_package
     check_turns

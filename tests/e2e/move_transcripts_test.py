@@ -144,6 +144,18 @@ class Transcripts(unittest.TestCase):
         self.play("The repeat", KEPT + " back")
         self.compare()
 
+    def test_the_check_names_an_unfinished_turn(self):
+        command = self.install()
+        check = command.split()[0] + " check"
+        self.assertNotIn("unfinished", "\n".join(self.lab.run(check)))
+        self.lab.run(command, event="! lab_at 'node2$ apt-get install --fix-broken'")
+        self.assertIn("Note: node2: an earlier move is unfinished", "\n".join(self.lab.run(check)))
+
+    def test_an_empty_name_of_a_node_is_refused(self):
+        for names in ",", ",node2", "node2,,node3":
+            said = self.lab.run(self.back() + " --without " + names)
+            self.assertEqual(said[0], "quorate-move: --without needs the name of a node", names)
+
     def test_a_node_goes_off(self):
         self.play("In the turn of another", self.install(), event="! lab_at 'node1$ dpkg' || lab_switch_off node2")
         self.play("In its own turn", self.install(),
