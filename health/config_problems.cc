@@ -1,5 +1,6 @@
 // Whether corosync.conf is the same in the cluster's files, on the host and in each ring daemon.
 #include "health/checks.h"
+#include "totem/core/quoting.h"
 
 namespace health {
 
@@ -114,7 +115,7 @@ bool check_installed(const Facts& facts, Findings& found) {
     } else if (config.shared < config.installed && members_running(facts, config.installed) != 0) {
         // With equal versions either file may be the edit, though /etc/pve was written last.
         finding.variant = "older";
-        finding.remedy = {{facts.self, "pvecm config apply " + config.path}};
+        finding.remedy = {{facts.self, "pvecm config apply " + totem::shell_word(config.path)}};
     }
     found.push_back(finding);
     return true;
@@ -135,7 +136,8 @@ void check_loaded(const Facts& facts, Findings& found) {
             finding.variant = "not-reloaded";
             finding.remedy = {{facts.self, "corosync-cfgtool -R"}};
         } else if (config.backup == self->version) {
-            finding.remedy = {{facts.self, "pvecm config apply " + config.backup_path}};
+            finding.remedy = {
+                {facts.self, "pvecm config apply " + totem::shell_word(config.backup_path)}};
         } else if (!config.differs) {
             finding.variant = "refused-again";
         }
@@ -160,7 +162,7 @@ bool runs_shared_version(const Facts& facts) {
 }
 
 Step copy_shared_file(const Facts& facts) {
-    return {facts.self, "cp /etc/pve/corosync.conf " + facts.config.path};
+    return {facts.self, "cp /etc/pve/corosync.conf " + totem::shell_word(facts.config.path)};
 }
 
 void check_config(const Facts& facts, Findings& found) {

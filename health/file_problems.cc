@@ -3,6 +3,7 @@
 
 #include "health/checks.h"
 #include "health/timeline.h"
+#include "totem/core/quoting.h"
 
 namespace health {
 
@@ -137,7 +138,8 @@ class FileCheck {
         Finding finding{Cause::kLocalMode, {node}};
         if (node == facts_->self && facts_->host.mount.lacks_config) {
             finding.variant = "separated";
-            finding.remedy = {{node, "cp " + facts_->config.path + " /etc/pve/corosync.conf"}};
+            finding.remedy = {
+                {node, "cp " + totem::shell_word(facts_->config.path) + " /etc/pve/corosync.conf"}};
         }
         merge(*found_, finding);
     }

@@ -2,6 +2,7 @@
 // them.
 #include "health/checks.h"
 #include "health/timeline.h"
+#include "totem/core/quoting.h"
 
 namespace health {
 
@@ -65,8 +66,8 @@ void check_content(const Facts& facts, Findings& found) {
             return node.version == 0 || node.version == facts.config.installed;
         });
         if (in_use && !facts.config.lost) {
-            found.back().remedy = {
-                {facts.self, "cp " + facts.config.path + " /etc/pve/corosync.conf"}};
+            found.back().remedy = {{facts.self, "cp " + totem::shell_word(facts.config.path) +
+                                                    " /etc/pve/corosync.conf"}};
         }
     }
 }

@@ -1,8 +1,10 @@
 #include "health/keeper_commands.h"
 
-#include "health/shell_word.h"
+#include "totem/core/quoting.h"
 
 namespace health {
+
+using totem::shell_word;
 
 namespace {
 

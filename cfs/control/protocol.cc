@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "totem/core/quoting.h"
+
 namespace health {
 // NOLINTBEGIN: the library's macro
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(WriteReport, waiting, failures, failed_ago,
@@ -89,7 +91,7 @@ std::string name_of(const State& state, std::uint32_t node) {
 std::string names_of(const State& state, const Nodes& nodes) {
     std::string text;
     for (const std::uint32_t node : nodes) {
-        text += (text.empty() ? "" : ", ") + name_of(state, node);
+        text += (text.empty() ? "" : ", ") + totem::printable_text(name_of(state, node));
     }
     return text;
 }

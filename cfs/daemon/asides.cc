@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "cfs/store/sqlite_store.h"
+#include "totem/core/quoting.h"
 
 namespace cfs {
 
@@ -56,7 +57,7 @@ std::string write_file(const fs::path& path, const Entry& file) {
     fs::permissions(path, fs::perms::owner_read | fs::perms::owner_write, error);
     const std::chrono::sys_seconds time{std::chrono::seconds(file.mtime)};
     fs::last_write_time(path, std::chrono::file_clock::from_sys(time), error);
-    return stream ? std::string() : path.string() + " cannot be written";
+    return stream ? std::string() : totem::printable_text(path.string()) + " cannot be written";
 }
 
 }  // namespace
@@ -70,7 +71,7 @@ std::string restore(const Aside& aside, const std::string& directory, std::ostre
     fs::permissions(directory, fs::perms::owner_all, error);
     for (const AsideEntry& each : aside.entries) {
         if (!each.entry) {
-            out << "removed: " << each.path << "\n";
+            out << "removed: " << totem::printable_text(each.path) << "\n";
             continue;
         }
         const fs::path path = directory + each.path;
@@ -83,7 +84,7 @@ std::string restore(const Aside& aside, const std::string& directory, std::ostre
         if (!problem.empty()) {
             return problem;
         }
-        out << "restored: " << each.path << "\n";
+        out << "restored: " << totem::printable_text(each.path) << "\n";
     }
     return {};
 }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "totem/config/load.h"
+#include "totem/core/quoting.h"
 #include "totem/host/config_check.h"
 #include "totem/host/config_file.h"
 #include "totem/host/facts.h"
@@ -82,9 +83,10 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
         why = worse(wanted, present, to);
     }
     if (!why.empty()) {
-        return {.version = version,
-                .problem = unused + why + ". To go back: pvecm config apply " + path,
-                .retry = wanted.config.has_value()};
+        return {
+            .version = version,
+            .problem = unused + why + ". To go back: pvecm config apply " + totem::shell_word(path),
+            .retry = wanted.config.has_value()};
     }
     std::string wrong = to.committed
                             ? totem::host::save_config_copy(path, totem::host::committed_path(path),

@@ -46,26 +46,32 @@ find_nodes() {
 resolve() { bounded getent ahosts "$@" | awk '!seen[$1]++ {print $1}'; }
 
 # Prints where to try ssh, in the order of pvecm. Proxmox's firewall admits ssh only at the address in .members. The name
-# stands in for that address if it can, since ssh's host keys and settings usually go by name.
+# stands in for that address if it can, since ssh's host keys and settings usually go by name. A target has only
+# the characters of a host, since ssh may hand it to a shell.
 login_targets() { # login_targets NODE
     local managed named
     managed=$(bounded grep -F "\"$1\": {" /etc/pve/.members | sed -nE 's/.*"ip": "([0-9a-fA-F.:]+)".*/\1/p')
     named=$(resolve "$1" | grep -vE '^(127\.|::1$)')
     ! grep -qxF "$managed" <<<"$named" || managed=
-    awk '{ for (i = 1; i <= NF; i++) if (!seen[$i]++) print $i }' <<<"$managed ${named:+$1} ${ring_addresses[$1]}"
+    awk '{ for (i = 1; i <= NF; i++) if ($i ~ /^[A-Za-z0-9._:%-]+$/ && !seen[$i]++) print $i }' \
+        <<<"$managed ${named:+$1} ${ring_addresses[$1]}"
 }
+
+# In an option, ssh would interpret %, $ and quotes.
+is_plain_name() { [[ $1 != *[^[:alnum:]._:-]* ]]; }
+socket_of() { if is_plain_name "$1"; then echo "$work/ssh-$1"; else echo "$work/ssh.$(md5sum <<<"$1" | cut -c-16)"; fi; }
 
 # One connection to each node, which stays open while /etc/pve, and with it root's keys, is away.
 open_connection() { # open_connection NODE
     local options=(-o ConnectTimeout=10 -o ServerAliveInterval=10 -o ControlPersist=600)
     local known=/etc/pve/nodes/$1/ssh_known_hosts
     [[ -t 0 ]] || options+=(-o BatchMode=yes)
-    [[ ! -s $known ]] || options+=(-o "HostKeyAlias=$1" -o "UserKnownHostsFile=$known")
+    [[ ! -s $known ]] || ! is_plain_name "$1" || options+=(-o "HostKeyAlias=$1" -o "UserKnownHostsFile=$known")
     echo "no answer" >"$work/ssh.log"
     timeout --foreground 60 \
-        ssh -nM -S "$work/ssh-$1" -E "$work/ssh.log" "${options[@]}" "root@${address[$1]}" true &>/dev/null
+        ssh -nM -S "$(socket_of "$1")" -E "$work/ssh.log" "${options[@]}" "root@${address[$1]}" true &>/dev/null
 }
-close_connection() { [[ ! -S $work/ssh-$1 ]] || ssh -q -S "$work/ssh-$1" -O exit "${address[$1]}" 2>/dev/null; }
+close_connection() { [[ ! -S $(socket_of "$1") ]] || ssh -q -S "$(socket_of "$1")" -O exit "${address[$1]}" 2>/dev/null; }
 
 # A name may stand for another machine by now.
 is_that_node() { # is_that_node NODE
@@ -104,7 +110,7 @@ login_remedy() { # login_remedy NODE
     elif [[ $command == to-knet ]]; then
         echo "Start the node."
     else
-        echo "Start the node. If it is off and must stay off, add: --without $1"
+        echo "Start the node. If it is off and must stay off, add: --without $(printf %q "$1")"
     fi
 }
 
@@ -144,7 +150,7 @@ disconnect() {
 run_on() { # run_on NODE TEXT
     if [[ ${address[$1]-} ]]; then
         # In a session of its own, since ssh ends at a hangup even if that is ignored.
-        setsid -w ssh -S "$work/ssh-$1" -o BatchMode=yes -o ConnectTimeout=10 "root@${address[$1]}" \
+        setsid -w ssh -S "$(socket_of "$1")" -o BatchMode=yes -o ConnectTimeout=10 "root@${address[$1]}" \
             "echo quorate-move-begins; $2" | stdbuf -oL sed '0,/quorate-move-begins$/d'
     else
         env --default-signal=PIPE bash -c "$2"

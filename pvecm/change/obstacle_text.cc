@@ -2,6 +2,7 @@
 
 #include "pvecm/cfsd.h"
 #include "pvecm/lowered_votes.h"
+#include "totem/core/quoting.h"
 
 namespace pvecm {
 
@@ -59,7 +60,7 @@ std::string sleep_obstacle_text(const Context& context, Obstacle::Kind kind,
     return who.empty() ? "the nodes that are awake would have no quorum. Check their quorum_votes"
                        : "the nodes that are awake would have no quorum without " + who +
                              ". Start each, or first run: " + context.tool + " sleep " +
-                             who.substr(0, who.find(','));
+                             totem::shell_word(who.substr(0, who.find(',')));
 }
 
 }  // namespace
@@ -77,7 +78,7 @@ std::string obstacle_text(const Context& context, const Obstacle& obstacle,
                           const reconfig::change::Request& request, const NodeNames& names) {
     using Kind = Obstacle::Kind;
     const std::string who = names_text(obstacle.nodes, names);
-    const std::string first = who.substr(0, who.find(','));
+    const std::string first = totem::shell_word(who.substr(0, who.find(',')));
     const std::string status = context.tool == "pvecm" ? "pvecm status" : "totemctl explain";
     switch (obstacle.kind) {
         case Kind::kNoQuorum:

@@ -21,6 +21,7 @@
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/new_file.h"
 #include "pvecm/system/run_program.h"
+#include "totem/core/quoting.h"
 
 namespace pvecm {
 
@@ -156,15 +157,6 @@ std::optional<std::string> write_new_archive(const Context& context, const std::
     return error ? error : create_file(path, kQnetdArchiveMode, std::as_bytes(std::span(*bytes)));
 }
 
-// The file's name in a command that the administrator will paste.
-std::string name_for_shell(const std::string& path) {
-    const std::string name = std::filesystem::path(path).filename();
-    const bool plain = std::ranges::all_of(name, [](unsigned char c) {
-        return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_';
-    });
-    return plain ? name : "FILE";
-}
-
 std::string unpack_instructions(const std::string& host, const std::string& path) {
     return "The certificate database for corosync-qnetd is in '" + path +
            "'. Keep it secret.\n\n"
@@ -176,7 +168,7 @@ std::string unpack_instructions(const std::string& host, const std::string& path
            host +
            ", and run there as root:\n\n"
            "    tar -C /etc/corosync/qnetd -xzf " +
-           name_for_shell(path) +
+           totem::shell_word(std::filesystem::path(path).filename().string()) +
            "\n    systemctl restart corosync-qnetd\n\n"
            "For a container, unpack it into the volume for that directory, give nssdb to the\n"
            "user that runs qnetd (chown -R), and restart the container.\n\n"

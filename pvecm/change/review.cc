@@ -7,6 +7,7 @@
 
 #include "pvecm/change/running_config.h"
 #include "pvecm/remote/message.h"
+#include "totem/core/quoting.h"
 
 namespace pvecm {
 
@@ -122,7 +123,7 @@ std::vector<config::ResolvedNode> nodes_of(Context& context, const std::string& 
 }
 
 std::string label_of(const config::ResolvedNode& node) {
-    return node.name.empty() ? node.address_text : node.name;
+    return totem::printable_text(node.name.empty() ? node.address_text : node.name);
 }
 
 bool is_member(const View& view, totem::NodeId node) {

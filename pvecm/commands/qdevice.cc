@@ -14,6 +14,7 @@
 #include "pvecm/membership/local_state.h"
 #include "reconfig/change/forecast.h"
 #include "totem/config/quorum_check.h"
+#include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
 
 namespace pvecm {
@@ -275,7 +276,7 @@ std::string why_device_stays(const totem::config::ClusterConfig& config, bool de
     const std::string name =
         sleeper->name.empty() ? std::to_string(sleeper->nodeid) : sleeper->name;
     return "the QDevice is needed while " + name +
-           " is asleep. Start both nodes, run 'pvecm wake " + name +
+           " is asleep. Start both nodes, run 'pvecm wake " + totem::shell_word(name) +
            "', and repeat the command. If a node is gone for good, first remove it with 'pvecm "
            "delnode'";
 }

@@ -13,6 +13,7 @@
 #include "pvecm/diagnosis/views.h"
 #include "pvecm/diagnosis/watch.h"
 #include "pvecm/lowered_votes.h"
+#include "totem/core/quoting.h"
 #include "totem/host/history.h"
 #include "totem/process/probe.h"
 #include "totemctl/engine/quorum_json.h"
@@ -33,7 +34,8 @@ std::string cluster_information(const Context& context) {
         return {};
     }
     const totem::config::TotemConfig& totem = file->totem;
-    return "Cluster information\n-------------------\nName:             " + totem.cluster_name +
+    return "Cluster information\n-------------------\nName:             " +
+           totem::printable_text(totem.cluster_name) +
            "\nConfig Version:   " + std::to_string(totem.config_version) +
            "\nTransport:        " + to_string(totem.transport) +
            "\nSecure auth:      " + (totem.secauth ? "on" : "off") + "\n\n";

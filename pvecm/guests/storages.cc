@@ -5,6 +5,7 @@
 
 #include "pvecm/guests/named_files.h"
 #include "pvecm/guests/storage_place.h"
+#include "totem/core/quoting.h"
 
 namespace pvecm::guests {
 
@@ -179,7 +180,7 @@ class StorageMerge {
     void warn_of_local_storage(const std::string& name, const Section& theirs) {
         plan_.notes.push_back("this node gets the cluster's storage '" + name + "' (" +
                               settings_text(theirs) + "). If it has no such disk, run: pvesm set " +
-                              name + " --nodes OTHER,NODES");
+                              totem::shell_word(name) + " --nodes OTHER,NODES");
     }
 
     // `side_by_side`: this node or the cluster uses both already.
@@ -192,7 +193,7 @@ class StorageMerge {
         } else {
             refuse(name, doubt + "it the name and the server of '" + other + '\'' +
                              how_to_rename(name) + ". Otherwise run in the cluster: pvesm set " +
-                             other + " --nodes OTHER,NODES");
+                             totem::shell_word(other) + " --nodes OTHER,NODES");
         }
     }
 

@@ -14,6 +14,7 @@
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/membership/udp_probe.h"
 #include "pvecm/network_options.h"
+#include "totem/core/quoting.h"
 #include "totem/host/example_config.h"
 
 namespace pvecm::membership {
@@ -47,7 +48,7 @@ std::string guest_files_text(const Context& context) {
         const auto path = node_directory(context, guest.value("node", "")) /
                           (type == "qemu" ? "qemu-server" : type) / (id + ".conf");
         if (++count <= kNamedMax) {
-            names += (names.empty() ? "" : ", ") + path.string();
+            names += (names.empty() ? "" : ", ") + totem::printable_text(path.string());
         }
     }
     return count > kNamedMax ? names + " and " + std::to_string(count - kNamedMax) + " more"

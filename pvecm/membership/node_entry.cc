@@ -9,6 +9,7 @@
 #include "pvecm/network_options.h"
 #include "totem/config/local_node.h"
 #include "totem/config/networks.h"
+#include "totem/core/quoting.h"
 
 namespace pvecm::membership {
 
@@ -190,7 +191,8 @@ totem::Result<Placement, std::string> place_node(Host& host, const ClusterConfig
     const std::string refusal = "can't add existing node '" + name_in_list(*listed) + "'\n";
     if (node.id.value_or(id) != id || !same_entry(host, *listed, node)) {
         return Unexpected{refusal + "Its entry has other values. Rename the new host, or remove " +
-                          "the old entry: pvecm delnode " + name_in_list(*listed)};
+                          "the old entry: pvecm delnode " +
+                          totem::shell_word(name_in_list(*listed))};
     }
     if (!accept_listed) {
         return Unexpected{refusal + "If this is that machine, or takes its place, give -force"};

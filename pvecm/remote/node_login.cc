@@ -7,6 +7,7 @@
 
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/system/run_program.h"
+#include "totem/core/quoting.h"
 #include "totemctl/health/load.h"
 
 namespace pvecm {
@@ -93,11 +94,14 @@ std::optional<int> exit_status_on_node(Context& context, const std::string& name
                                        const std::vector<std::string>& words) {
     constexpr int kSshFailed = 255;
     for (const std::string& target : login_targets(context, name, addresses)) {
+        if (!is_safe_host(target)) {
+            continue;
+        }
         const Login login(target, login_options(context, name));
         std::vector<std::string> command = login.ssh_options();
         command.insert(command.begin(), {"ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5"});
         command.insert(command.end(), {"-l", "root", "--", target});
-        command.insert(command.end(), words.begin(), words.end());
+        std::ranges::transform(words, std::back_inserter(command), totem::shell_word);
         const auto done = run_for_output(command, std::chrono::seconds{15});
         if (done && done->status != kSshFailed) {
             return done->status;

@@ -18,14 +18,13 @@ namespace {
 // Long enough to compare a fingerprint and find a password.
 constexpr std::chrono::minutes kLoginTimeout{10};
 
-// ssh may hand the name to a shell, for a ProxyCommand.
+}  // namespace
+
 bool is_safe_host(const std::string& host) {
     return !host.empty() && host.front() != '-' && std::ranges::all_of(host, [](unsigned char c) {
         return std::isalnum(c) != 0 || c == '.' || c == '-' || c == '_' || c == ':' || c == '%';
     });
 }
-
-}  // namespace
 
 RemoteHost::RemoteHost(std::string name, totem::process::ChildProcess child, Channel channel)
     : name_(std::move(name)), child_(std::move(child)), channel_(std::move(channel)) {}

@@ -19,6 +19,9 @@
 
 namespace pvecm {
 
+// Whether ssh may get this name, which it hands to a shell for a ProxyCommand.
+[[nodiscard]] bool is_safe_host(const std::string& host);
+
 using Reply = totem::Result<Message, std::string>;
 
 class RemoteHost {

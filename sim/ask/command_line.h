@@ -4,7 +4,7 @@
 #include <span>
 #include <string>
 
-#include "health/shell_word.h"
+#include "totem/core/quoting.h"
 
 namespace sim::ask {
 
@@ -17,7 +17,7 @@ inline std::string command_line(std::span<char*> words) {
             ++i;
         } else if (!word.starts_with("--jobs=") && !word.starts_with("--report=")) {
             line += ' ';
-            line += health::shell_word(word);
+            line += totem::shell_word(word);
         }
     }
     return line;

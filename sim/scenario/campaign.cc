@@ -16,6 +16,7 @@
 #include "sim/scenario/run_summary.h"
 #include "sim/scenario/workers.h"
 #include "totem/core/check.h"
+#include "totem/core/quoting.h"
 
 namespace sim {
 
@@ -387,7 +388,7 @@ Scenario draw_scenario(const Request& request, std::uint64_t seed) {
 
 std::string replay_command(const Request& request, std::uint64_t seed) {
     if (!request.scenario.empty()) {
-        return "totem-sim run --scenario " + request.scenario +
+        return "totem-sim run --scenario " + totem::shell_word(request.scenario) +
                (request.seed_given ? " --seed " + std::to_string(seed) : "") + " --log";
     }
     return "totem-sim run --nodes " + std::to_string(request.nodes) + " --seed " +

@@ -101,6 +101,12 @@ class Decisions(unittest.TestCase):
         self.assertEqual(self.login("open=10.0.0.2 dns=10.0.0.2 error='Host key verification failed.'"), "10.0.0.2")
         self.assertNotIn("10.0.0.2", self.login("dns=10.0.0.2"), "one timeout for each address")
 
+    def test_ssh_gets_no_name_that_it_would_interpret(self):
+        self.write("nodes/n%h/ssh_known_hosts", "key\n")
+        said = self.shell("""timeout() { echo "$*" >>"$work/calls"; }; getent() { true; }
+            node=n%h; ring_addresses[$node]='a;b 10.0.0.2'; connect "$node"; cat "$work/calls" """)
+        self.assertRegex(said, r"^[^%;]* root@10.0.0.2 true$")
+
     def test_the_remedy_fits_the_failed_login(self):
         self.assertRegex(self.login(""), r"at 192.0.2.2 \(port 22: Connection timed out\), nor at n2 .*its firewall")
         self.assertNotRegex(self.login(""), "Start|--without|ssh-copy-id")

@@ -42,6 +42,7 @@ TEST(FilesReport, LeavesOutSetsWithoutFiles) {
 
 TEST(FilesReport, EscapesControlCharactersInNames) {
     EXPECT_EQ(pvecm::printable_path("/a b\n\x1b[2J"), "/a b\\x0a\\x1b[2J");
+    EXPECT_EQ(pvecm::printable_path("\u009b2J \u00db"), "\\xc2\\x9b2J \u00db");
 }
 
 TEST(RestoreFiles, NeverReplacesAFileThatAppearedMeanwhile) {

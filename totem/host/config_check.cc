@@ -4,6 +4,7 @@
 #include <system_error>
 
 #include "totem/config/misplaced.h"
+#include "totem/core/quoting.h"
 
 namespace totem::host {
 
@@ -48,10 +49,10 @@ void check_key(const config::ClusterConfig& cluster, const ConfigPaths& paths,
         report.problem(Stage::kTotem, line,
                        "the key file " + file.string() + " must have 128 to 4096 bytes");
     } else if (inline_key && is_exposed(file)) {
-        report.problem(
-            Stage::kTotem, line,
-            "the key in " + file.string() +
-                " is accessible by group or others. Run on every node: chmod go= " + file.string());
+        report.problem(Stage::kTotem, line,
+                       "the key in " + file.string() +
+                           " is accessible by group or others. Run on every node: chmod go= " +
+                           totem::shell_word(file.string()));
     }
 }
 

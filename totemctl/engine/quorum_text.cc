@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "totem/core/quoting.h"
+
 namespace totemctl {
 
 namespace {
@@ -104,7 +106,7 @@ std::string shown_name(const View& view, const Member& member, const Columns& co
                        const HostNames& names) {
     const auto listed = std::ranges::find(view.listed, member.id, &ListedNode::id);
     const bool named = !columns.numeric && listed != view.listed.end() && !listed->name.empty();
-    std::string text = named ? listed->name : "";
+    std::string text = named ? totem::printable_text(listed->name) : "";
     const std::size_t links =
         std::min<std::size_t>(member.addresses.size(), columns.every_link ? SIZE_MAX : 1);
     for (std::size_t link = named ? 1 : 0; link < links; ++link) {

@@ -1,9 +1,10 @@
 #include "totemctl/health/files_text.h"
 
 #include <array>
-#include <cstdio>
 #include <ctime>
 #include <nlohmann/json.hpp>
+
+#include "totem/core/quoting.h"
 
 namespace totemctl::health {
 
@@ -61,17 +62,6 @@ std::string file_time_text(std::uint64_t seconds) {
     return text.data();
 }
 
-std::string printable_path(const std::string& path) {
-    std::string text;
-    for (const char c : path) {
-        const auto byte = static_cast<unsigned char>(c);
-        std::array<char, 8> escaped{c};
-        if (byte < 0x20 || byte == 0x7f) {
-            std::snprintf(escaped.data(), escaped.size(), "\\x%02x", byte);
-        }
-        text += escaped.data();
-    }
-    return text;
-}
+std::string printable_path(const std::string& path) { return totem::printable_text(path); }
 
 }  // namespace totemctl::health

@@ -11,6 +11,7 @@
 #include "cfs/control/start_check.h"
 #include "health/checks.h"
 #include "health/redundancy.h"
+#include "totem/core/quoting.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/files_text.h"
@@ -54,10 +55,10 @@ std::string sleep_offer(const Snapshot& snapshot, const ::health::Outlook& outlo
     const Sentences say(snapshot);
     std::string commands;
     for (const totem::NodeId missing : facts.missing()) {
-        commands += say.tool() + " sleep " + say.name(missing) + " && ";
+        commands += say.tool() + " sleep " + totem::shell_word(say.name(missing)) + " && ";
     }
     return " To let the others go on without it, first run: " + commands + say.tool() + " sleep " +
-           say.name(node);
+           totem::shell_word(say.name(node));
 }
 
 std::string outlook_text(const Snapshot& snapshot, const ::health::Outlook& outlook) {
