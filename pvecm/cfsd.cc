@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <sys/stat.h>
 
 #include "cfs/control/client.h"
 
@@ -19,6 +20,16 @@ constexpr std::chrono::seconds kCfsdCallTimeout{20};
 Cfsd::Cfsd(const Context& context) : paths_(paths_of(context)), mount_(paths_.mount()) {}
 
 FilesStatus Cfsd::status() const { return read_files_status(paths_, kCfsdCallTimeout); }
+
+bool Cfsd::shows_quorum() const {
+    struct stat link {};
+    return ::lstat((mount_ + "/local").c_str(), &link) == 0 && (link.st_mode & S_IWUSR) != 0;
+}
+
+bool Cfsd::takes_writes(const FilesStatus& status) const {
+    const bool comparing = status.reason == "exchange" || status.reason == "stalled";
+    return status.writable || (comparing && shows_quorum());
+}
 
 Cfsd::Result<control::Reply> Cfsd::call(const control::Request& request) const {
     auto reply = control::call(paths_.cfsd_socket, request, kCfsdCallTimeout);

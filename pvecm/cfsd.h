@@ -29,6 +29,12 @@ class Cfsd {
 
     // Commands decide by it, so it waits for a slow cfsd as long as call() does.
     [[nodiscard]] FilesStatus status() const;
+    // Quorum as Proxmox's programs check it: by the mode of the link `local`.
+    [[nodiscard]] bool shows_quorum() const;
+    // Unlike `status.writable`, it stays true while the replicas of a quorate ring compare their
+    // states, as they do whenever a node returns. A write then only waits.
+    [[nodiscard]] bool takes_writes(const FilesStatus& status) const;
+    [[nodiscard]] bool takes_writes() const { return takes_writes(status()); }
 
     [[nodiscard]] Result<cfs::control::Reply> call(const cfs::control::Request& request) const;
     // The files of a saved set on `node`, or its current files if `set` is empty.

@@ -18,6 +18,7 @@
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/new_file.h"
 #include "pvecm/sleep/sleep_change.h"
+#include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
 
 namespace pvecm {
@@ -42,7 +43,7 @@ totem::Result<bool, std::string> leave_node_list(Context& context) {
     if (const Error error = check_not_last_awake(context, view->self)) {
         return totem::Unexpected{*error};
     }
-    if (!Cfsd(context).status().writable || view->members.size() == 1) {
+    if (!Cfsd(context).takes_writes() || view->members.size() == 1) {
         return false;
     }
     context.out << "removing this node from the node list\n" << std::flush;
@@ -172,7 +173,8 @@ Error leave_cluster(Context& context, const Values& values) {
     }
     context.out << "successfully separated node '" << name << "' from the cluster.\n";
     if (!*unlisted) {
-        context.out << "If the cluster still lists it, run there: pvecm delnode " << name << '\n';
+        context.out << "If the cluster still lists it, run there: pvecm delnode "
+                    << totem::shell_word(name) << '\n';
     }
     return std::nullopt;
 }

@@ -150,7 +150,7 @@ int run_mtunnel(Context& context, const Values& values) {
     if (show && run) {
         return fail_tunnel(context, "cannot use --run-command with --get_migration_ip");
     }
-    if (!Cfsd(context).status().writable) {
+    if (!Cfsd(context).shows_quorum()) {
         context.out << "no quorum\n";
         return kDone;
     }

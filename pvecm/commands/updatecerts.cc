@@ -17,7 +17,7 @@ int run_updatecerts(Context& context, const Values& values) {
     if (files.reason == kCfsdUnused || files.reason == kCfsdNotRunning) {
         return membership::exit_status(context, "pve configuration filesystem not mounted");
     }
-    if (!files.writable) {
+    if (!Cfsd(context).takes_writes(files)) {
         return values.flag("silent")
                    ? kDone
                    : membership::exit_status(context, "no quorum - unable to update files");

@@ -193,7 +193,7 @@ Error Join::resume_or_begin() {
     add_missing_options(journal_, options_.node);
     Error error;
     if (journal_.has("installed") && !journal_.has("keep_guests") &&
-        Cfsd(context_).status().writable) {
+        Cfsd(context_).takes_writes()) {
         remove_file(LocalState::journal_path(context_));  // it works, in a cluster of that name
     } else {
         step("Undoing the interrupted join");

@@ -12,6 +12,10 @@ void set_files(Program& pvecm, bool writable) {
     write_file(pvecm.directory / "pve/.status",
                writable ? R"({"writable":true,"obstacle":"none"})"
                         : R"({"writable":false,"obstacle":"no-quorum"})");
+    std::filesystem::remove(pvecm.directory / "pve/local");
+    write_file(pvecm.directory / "pve/local", "");
+    std::filesystem::permissions(pvecm.directory / "pve/local",
+                                 std::filesystem::perms{writable ? 0755U : 0555U});
 }
 
 TEST(Mtunnel, StaysOnlineOnlyWithQuorum) {
