@@ -24,6 +24,7 @@ quorate_shell(pvecm_commands
     commands/sleep.cc sleep/preview.cc sleep/proxmox_notes.cc sleep/sleep_change.cc
     commands/report.cc report/archive.cc report/node_report.cc report/redaction.cc
     commands/history.cc history/file_history.cc history/undo.cc
+    history/directory_revert.cc history/file_lock.cc history/removal_run.cc backup/file_listing.cc
     commands/explain.cc diagnosis/sources.cc diagnosis/views.cc diagnosis/watch.cc
     offline/journal.cc offline/node_check.cc offline/node_steps.cc offline/offline_change.cc
     DEPENDS cfs_backup cfs_control reconfig_change totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health totemctl_notify)

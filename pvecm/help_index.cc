@@ -80,7 +80,7 @@ std::span<const HelpGroup> help_groups() {
          {{"log", "list the history of a file, or of all files", "storage.cfg"},
           {"diff", "show a file's last change, or compare versions", "storage.cfg"},
           {"show", "print an old version of a file", "storage.cfg@212"},
-          {"revert", "undo an edit or a removal", "storage.cfg"},
+          {"revert", "undo an edit, a removal or an rm -r", "storage.cfg"},
           {"backup", "save all files", "/root/pve.db"},
           {"restore", "bring files back from a backup", "/root/pve.db storage.cfg"},
           {"conflict show", "list what differs after two sides of a split have written"},

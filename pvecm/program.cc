@@ -4,6 +4,7 @@
 #include <array>
 #include <filesystem>
 #include <iterator>
+#include <new>
 #include <ostream>
 #include <system_error>
 
@@ -179,7 +180,13 @@ int run_program(Context& context, std::span<const std::string> words) {
         context.err << values.error().text << '\n' << short_usage(command, context.tool) << "\n\n";
         return kFailed;
     }
-    return command.run(context, *values);
+    try {
+        return command.run(context, *values);
+    } catch (const std::bad_alloc&) {
+        context.err << context.tool << ' ' << command.name
+                    << " ran out of memory. Free some or raise 'ulimit -v', and repeat it\n";
+        return kFailed;
+    }
 }
 
 }  // namespace pvecm

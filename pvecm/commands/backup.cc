@@ -8,12 +8,14 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <ostream>
+#include <sstream>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cfs/backup/cfsd_reader.h"
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/pmxcfs_writer.h"
+#include "pvecm/backup/file_listing.h"
 #include "pvecm/backup/restore_plan.h"
 #include "pvecm/backup/snapshot.h"
 #include "pvecm/commands/all.h"
@@ -28,7 +30,6 @@ namespace {
 
 namespace control = cfs::control;
 namespace fs = std::filesystem;
-using Json = nlohmann::ordered_json;
 
 int fail(Context& context, const std::string& text, int exit_code = kFailed) {
     context.err << text << '\n';
@@ -76,7 +77,7 @@ int run_backup(Context& context, const Values& values) {
     if (failure) {
         return fail(context, failure->text);
     }
-    if (!status.writable) {
+    if (!cfsd.takes_writes(status)) {
         context.err << "warning: this node is read-only (" << status.reason_text
                     << "), so the backup may lack recent changes\n";
     }
@@ -124,7 +125,7 @@ class Restoration {
                 return static_cast<bool>(backup_->resolve(each));
             });
             if (!path) {
-                return fail(*context_, "'" + typed + "' is not in the backup");
+                return fail(*context_, "'" + printable_path(typed) + "' is not in the backup");
             }
             scope.paths.push_back(*path);
         }
@@ -138,7 +139,8 @@ class Restoration {
                                        "backup, or another node's config.db");
         }
         if (values_->flag("dry-run") || plan_.empty()) {
-            return show_plan();
+            list(output());
+            return kDone;
         }
         const int refusal = to_ != nullptr ? make_directory() : confirm();
         return refusal != kDone ? refusal : apply();
@@ -178,27 +180,17 @@ class Restoration {
         }
     }
 
-    [[nodiscard]] std::string plan_text() const {
-        std::string text;
-        for (const SavedFile& step : plan_) {
-            text += action_of(step) + ": " + printable_path(directory_ + step.file.path) + '\n';
-        }
-        return text;
+    [[nodiscard]] FileListing output() const {
+        return {context_->out, directory_, *values_, {{"file", values_->text("file")}}};
     }
 
-    void print(const std::string& text, Json files) const {
-        context_->out << (values_->flag("json") ? json_output({{"file", values_->text("file")},
-                                                               {"files", std::move(files)}})
-                                                : text);
-    }
-
-    [[nodiscard]] int show_plan() const {
-        Json files = Json::array();
-        for (const SavedFile& step : plan_) {
-            files.push_back({{"path", step.file.path}, {"action", action_of(step)}});
+    // Without `results`, it lists the plan.
+    void list(FileListing listing, const std::vector<RestoreResult>& results = {}) const {
+        for (std::size_t i = 0; i < plan_.size(); ++i) {
+            listing.add(plan_[i].file.path, action_of(plan_[i]),
+                        results.empty() ? RestoreResult{} : results[i]);
         }
-        print(plan_.empty() ? "There is nothing to restore.\n" : plan_text(), std::move(files));
-        return kDone;
+        listing.finish();
     }
 
     [[nodiscard]] int make_directory() const {
@@ -211,7 +203,7 @@ class Restoration {
 
     // Asks if anything would be replaced or removed.
     [[nodiscard]] int confirm() const {
-        if (const FilesStatus status = cfsd_.status(); !status.writable) {
+        if (const FilesStatus status = cfsd_.status(); !cfsd_.takes_writes(status)) {
             return fail(*context_,
                         directory_ + " is read-only (" + status.reason_text +
                             "): see pvecm status, or extract the files elsewhere with -to",
@@ -222,7 +214,10 @@ class Restoration {
         if (lost == 0 || values_->flag("yes")) {
             return kDone;
         }
-        const dialog::Question question{.text = plan_text() +
+        std::ostringstream preview;
+        preview.exceptions(std::ios::badbit);  // lack of memory must not shorten it silently
+        list({preview, directory_});
+        const dialog::Question question{.text = std::move(preview).str() +
                                                 "Files to replace or remove, on all nodes: " +
                                                 std::to_string(lost) + ". Go on?",
                                         .unattended = dialog::Unattended::kRefusesUnlessPiped,
@@ -240,29 +235,14 @@ class Restoration {
             return content;
         };
         const auto results = restore_files(plan_, {directory_, to_ != nullptr, true, read});
-        std::string text;
-        Json files = Json::array();
-        std::size_t failed = 0;
-        for (std::size_t i = 0; i < results.size(); ++i) {
-            const RestoreResult& each = results[i];
-            text += each.result + ": " + printable_path(directory_ + each.path) +
-                    (each.reason.empty() ? "" : " (" + each.reason + ')') + '\n';
-            files.push_back({{"path", each.path},
-                             {"action", action_of(plan_[i])},
-                             {"result", each.result},
-                             {"reason", each.reason}});
-            failed += each.reason.empty() ? 0U : 1U;
-        }
-        print(text, std::move(files));
+        list(output(), results);
+        const auto failed = static_cast<std::size_t>(std::ranges::count_if(
+            results, [](const RestoreResult& each) { return !each.reason.empty(); }));
         if (to_ == nullptr) {
             context_->host.log(printable_path(values_->text("file")) + " was restored by " +
                                context_->host.operator_name());
         }
-        return failed == 0 ? kDone
-                           : fail(*context_,
-                                  "Files that were not restored: " + std::to_string(failed) +
-                                      ". Repeat the command once the cause is gone.",
-                                  kRefused);
+        return failed == 0 ? kDone : fail(*context_, not_restored_text(failed), kRefused);
     }
 
     Context* context_;

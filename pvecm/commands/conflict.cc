@@ -138,7 +138,7 @@ std::string show_verdict(const FilesStatus& status, Json& json) {
     json["verdict"] = {{"rule", status.rule}, {"reason", status.rule_text}, {"kept", kept}};
     return (status.kept == 0
                 ? "\nNo side is kept yet"
-                : "\nThe last verdict kept the files of " + name_of(status, status.kept)) +
+                : "\nThe last verdict kept the files of " + names_of(status, {status.kept})) +
            ": " + status.rule_text + " (rule " + status.rule + ").\n";
 }
 
@@ -229,7 +229,7 @@ int keep(Run& run) {
                          run.context.host.operator_name());
     for (const std::uint32_t each : all) {
         if (!has_caught_up(run, each)) {
-            run.context.err << name_of(run.status, each) << " has not caught up yet\n";
+            run.context.err << names_of(run.status, {each}) << " has not caught up yet\n";
         }
     }
     run.print(conflict
@@ -315,11 +315,13 @@ bool restore_set(const Run& run, const Selection& selection, std::string& text, 
         }};
     json = {{"id", selection.set.id}, {"files", Json::array()}};
     bool complete = true;
+    auto saved = selection.files.begin();
     for (const RestoreResult& each : restore_files(selection.files, options)) {
-        text += each.result + ": " + printable_path(options.directory + each.path) +
+        const std::string& path = options.copy ? saved->file.path : saved->current_path();
+        ++saved;
+        text += each.result + ": " + printable_path(options.directory + path) +
                 (each.reason.empty() ? "" : " (" + each.reason + ')') + '\n';
-        json["files"].push_back(
-            {{"path", each.path}, {"result", each.result}, {"reason", each.reason}});
+        json["files"].push_back({{"path", path}, {"result", each.result}, {"reason", each.reason}});
         complete = complete && each.reason.empty();
     }
     return complete;
@@ -368,7 +370,7 @@ control::Nodes dismiss_set(Run& run, const control::SavedSet& set, int& exit_cod
         if (reply) {
             done.push_back(node);
         } else {
-            exit_code = run.fail(name_of(run.status, node) + ": " + reply.error().text);
+            exit_code = run.fail(names_of(run.status, {node}) + ": " + reply.error().text);
         }
     }
     return done;
@@ -455,7 +457,7 @@ int restore(Run& run) {
     if (all && (copies || !run.values.rest().empty())) {
         return run.fail("-all restores every file in place: leave out -to and the paths", kFailed);
     }
-    if (!copies && !run.status.writable && !run.status.saved.empty()) {
+    if (!copies && !run.cfsd.takes_writes(run.status) && !run.status.saved.empty()) {
         return run.fail(run.cfsd.mount() + " is read-only (" + run.status.reason_text +
                         "): see pvecm status, or copy the files elsewhere with -to");
     }

@@ -10,11 +10,13 @@
 #include <ostream>
 #include <set>
 
-#include "pvecm/cluster_lock.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/conflict/comparison.h"
 #include "pvecm/conflict/files_report.h"
+#include "pvecm/history/directory_revert.h"
+#include "pvecm/history/file_lock.h"
 #include "pvecm/history/undo.h"
+#include "pvecm/membership/node_directory.h"
 #include "pvecm/tree_path.h"
 
 namespace pvecm {
@@ -196,8 +198,9 @@ std::string log_lines(const Run& run, const std::vector<FileVersion>& versions,
     for (std::size_t i = 0; i < versions.size(); ++i) {
         const FileVersion& version = versions[i];
         text += padded(version.time == 0 ? "-" : file_time_text(version.time), kTimeWidth) +
-                padded(run.node_of(version), node_width) + padded(version.action, action_width) +
-                version_label(version) + details_of(version, discarded[i]) + '\n';
+                padded(printable_path(run.node_of(version)), node_width) +
+                padded(version.action, action_width) + version_label(version) +
+                details_of(version, discarded[i]) + '\n';
     }
     return text;
 }
@@ -275,9 +278,8 @@ int show(Run& run) {
     }
     const FileVersion& version = content->version;
     if (!version.exists) {
-        return run.fail(version_label(version) +
-                        " is a removal, and has no content: see pvecm log " +
-                        file_label(version.path));
+        return run.fail(version_label(version) + " is a removal, and has no content" +
+                        run.history.see_log(version.path));
     }
     Json json = run.json_of(version);
     if (run.values.flag("json")) {
@@ -322,15 +324,6 @@ int diff(Run& run) {
 
 // ---- revert -------------------------------------------------------------------------------------
 
-// The lock under which Proxmox VE reads, changes and writes that file.
-ClusterLock::Place lock_of(const Run& run, const std::string& path) {
-    constexpr std::size_t kNameBytesMax = 200;
-    std::string name = ("file-" + path.substr(path.empty() ? 0 : 1)).substr(0, kNameBytesMax);
-    std::ranges::replace(name, '/', '_');
-    std::ranges::replace(name, '.', '_');
-    return {run.cfsd.mount(), name, run.context.lock_path + '.' + name, run.context.var_lib};
-}
-
 std::string revert_text(const Run& run, const Reverted& done) {
     const std::string file = printable_path(run.cfsd.mount() + done.to.path);
     if (done.result == "unchanged") {
@@ -346,21 +339,24 @@ std::string revert_text(const Run& run, const Reverted& done) {
                      file_time_text(done.to.time) + '.';
 }
 
-int revert(Run& run) {
+int revert_one_file(Run& run, const FileVersion& last) {
     const Named& named = run.named.front();
-    if (named.path == "/corosync.conf") {
-        return run.fail(
-            "corosync.conf needs a check and a higher config_version: run\n"
-            "    pvecm show corosync.conf@N >FILE && pvecm config apply FILE",
-            kFailed);
+    if (run.values.flag("dry-run")) {
+        return run.fail("-dry-run is for a directory. For a file, see " +
+                            run.history.command("diff", named.path, named.number),
+                        kFailed);
     }
-    if (!run.status.writable) {
-        return run.fail(run.cfsd.mount() + " is read-only (" + run.status.reason_text +
-                        "): see pvecm status");
-    }
-    const auto lock = ClusterLock::take(lock_of(run, named.path), run.context.err);
-    if (!lock) {
-        return run.fail(lock.error());
+    // Undoing a rename changes its other end too.
+    const std::string this_node = membership::local_node_name(run.context);
+    std::vector<FileLock> locks;
+    for (const std::string& name :
+         std::set{lock_for_file(named.path, this_node),
+                  lock_for_file(named.number ? "" : last.other, this_node)}) {
+        auto lock = FileLock::take(run.context, name);
+        if (!lock) {
+            return run.fail(lock.error());
+        }
+        locks.push_back(std::move(*lock));
     }
     const auto done = revert_file(run.history, run.cfsd.mount(), named.path, named.number);
     if (!done) {
@@ -371,13 +367,44 @@ int revert(Run& run) {
         run.context.host.log("revert by " + run.context.host.operator_name() + ": " + text);
     }
     if (done->result == "restored" && !done->moved_from.empty()) {
-        run.context.err << "That change was a rename, and its other end is left as it is: see "
-                        << "pvecm log " << file_label(done->moved_from) << '\n';
+        run.context.err << "That change was a rename, and its other end is left as it is"
+                        << run.history.see_log(done->moved_from) << '\n';
     }
     return run.print(text + '\n',
                      {{"path", done->to.path},
                       {"result", done->result},
                       {"version", done->to.number != 0 ? Json(done->to.number) : Json()}});
+}
+
+int revert(Run& run) {
+    const Named& named = run.named.front();
+    if (named.path == "/corosync.conf") {
+        return run.fail(
+            "corosync.conf needs a check and a higher config_version: run\n"
+            "    pvecm show corosync.conf@N >FILE && pvecm config apply FILE",
+            kFailed);
+    }
+    if (!run.values.flag("dry-run") && !run.cfsd.takes_writes(run.status)) {
+        return run.fail(run.cfsd.mount() + " is read-only (" + run.status.reason_text +
+                        "): see pvecm status");
+    }
+    std::error_code error;
+    const bool directory = fs::is_directory(run.cfsd.mount() + named.path, error);
+    const auto file = run.history.find(named.path, std::nullopt);
+    if (file && !directory) {
+        return revert_one_file(run, *file);
+    }
+    const std::uint32_t node = chosen_node(run.values, run.status).value_or(0);
+    const auto removals = find_removal_run(run.cfsd, run.status, {named.path, named.number, node});
+    if (!removals) {
+        return run.fail(removals.error().text);
+    }
+    // Nothing shows that it was a directory, unless it is a node's.
+    if (!directory && removals->removals.empty() &&
+        fs::path(named.path).parent_path() != "/nodes") {
+        return run.fail(file.error().text);
+    }
+    return revert_directory(run.context, run.values, run.status, *removals);
 }
 
 std::vector<Command> table() {
@@ -387,23 +414,29 @@ std::vector<Command> table() {
     const Parameter change{"change", Format::kFlag, "Compare PATH@N with what it replaced."};
     const Parameter path{"path", Format::kText,
                          "A file in /etc/pve, or PATH@N for a version that pvecm log shows."};
-    return {{"log",
-             "List the changes of a file, of a directory or of all /etc/pve, newest first.",
-             {.options = {limit, node, json}, .rest = "path"},
-             with_history<log, 1>},
-            {"show",
-             "Print a version of a file.",
-             {.arguments = {path}, .options = {node, json}},
-             with_history<show, 1>},
-            {"diff",
-             "Show the last change of PATH, or compare PATH@N with the current file or with a "
-             "second version.",
-             {.arguments = {path}, .options = {change, node, json}, .rest = "second"},
-             with_history<diff, 2>},
-            {"revert",
-             "Undo the last change of PATH, or go back to PATH@N.",
-             {.arguments = {path}, .options = {node, json}},
-             with_history<revert, 1>}};
+    return {
+        {"log",
+         "List the changes of a file, of a directory or of all /etc/pve, newest first.",
+         {.options = {limit, node, json}, .rest = "path"},
+         with_history<log, 1>},
+        {"show",
+         "Print a version of a file.",
+         {.arguments = {path}, .options = {node, json}},
+         with_history<show, 1>},
+        {"diff",
+         "Show the last change of PATH, or compare PATH@N with the current file or with a "
+         "second version.",
+         {.arguments = {path}, .options = {change, node, json}, .rest = "second"},
+         with_history<diff, 2>},
+        {"revert",
+         "Undo the last change of a file, or go back to PATH@N. For a directory, bring back "
+         "the files that were last removed below it.",
+         {.arguments = {{"path", Format::kText, "A file or directory in /etc/pve, or PATH@N."}},
+          .options = {{"dry-run", Format::kFlag, "For a directory: only list what would change."},
+                      node,
+                      {"yes", Format::kFlag, "For a directory: do not ask."},
+                      json}},
+         with_history<revert, 1>}};
 }
 
 }  // namespace

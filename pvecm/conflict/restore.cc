@@ -14,10 +14,13 @@ namespace pvecm {
 
 namespace {
 
+constexpr const char* kDraftPrefix = "/.restore.";  // a process id follows
+
 // Empty, or why not. A file that was missing is not replaced if it has appeared meanwhile.
 std::string put_saved_file(const std::filesystem::path& path, const std::string& content,
                            const SavedFile& saved) {
-    const std::string fresh = path.parent_path() / (".restore." + std::to_string(::getpid()));
+    const std::string fresh =
+        path.parent_path().string() + kDraftPrefix + std::to_string(::getpid());
     std::ofstream stream(fresh, std::ios::binary);
     if (saved.owner_only && ::chmod(fresh.c_str(), S_IRUSR | S_IWUSR) != 0) {
         stream.setstate(std::ios::failbit);
@@ -70,29 +73,28 @@ RestoreResult restore_one(const SavedFile& saved, const RestoreOptions& options)
     const bool removal = saved.file.type == cfs::control::kRemoved;
     const bool replaces = !options.copy && saved.current != SavedFile::kMissing;
     if (!stays_inside(path)) {
-        return {path, "failed", "invalid path"};
+        return {"failed", "invalid path"};
     }
     if (options.copy ? removal : saved.current == SavedFile::kSame) {
-        return {path, "unchanged"};
+        return {"unchanged"};
     }
     if (!options.copy && path == "/corosync.conf") {
-        return {path, "skipped", "its version is outdated: copy it with -to, and repeat the edit"};
+        return {"skipped", "its version is outdated: copy it with -to, and repeat the edit"};
     }
     if (replaces && !options.force) {
-        return {path, "skipped",
-                removal ? "the saved change removes it; -force does that"
-                        : "the current file differs; -force replaces it"};
+        return {"skipped", removal ? "the saved change removes it; -force does that"
+                                   : "the current file differs; -force replaces it"};
     }
     if (removal) {
         return std::remove((options.directory + path).c_str()) == 0
-                   ? RestoreResult{path, "removed"}
-                   : RestoreResult{path, "failed", std::generic_category().message(errno)};
+                   ? RestoreResult{"removed"}
+                   : RestoreResult{"failed", std::generic_category().message(errno)};
     }
     const std::string problem = write_saved(options.directory + path, saved, options);
     if (!problem.empty()) {
-        return {path, "failed", problem};
+        return {"failed", problem};
     }
-    return {path, replaces ? "replaced" : "restored"};
+    return {replaces ? "replaced" : "restored"};
 }
 
 }  // namespace
@@ -112,6 +114,16 @@ std::vector<RestoreResult> restore_files(const std::vector<SavedFile>& files,
         }
     }
     return results;
+}
+
+bool is_restore_draft(const std::string& path) {
+    const std::string stem = path.substr(0, path.find_last_not_of("0123456789") + 1);
+    return stem != path && stem.ends_with(kDraftPrefix);
+}
+
+std::string not_restored_text(std::size_t files) {
+    return "Files that were not restored: " + std::to_string(files) +
+           ". Repeat the command once the cause is gone.";
 }
 
 }  // namespace pvecm

@@ -17,14 +17,19 @@ struct RestoreOptions {
 };
 
 struct RestoreResult {
-    std::string path;
     // "restored", "replaced", "removed", "unchanged", "skipped" or "failed"
-    std::string result;
+    std::string result{};
     std::string reason{};  // of the last two
 };
 
-// `files` are sorted by path, and so is the result. Each file appears whole or not at all.
+// `files` are sorted by path, and the results have their order. Each file appears whole or not at
+// all.
 [[nodiscard]] std::vector<RestoreResult> restore_files(const std::vector<SavedFile>& files,
                                                        const RestoreOptions& options);
+
+// Whether it is the temporary file of a restore, which stays behind if pvecm is killed.
+[[nodiscard]] bool is_restore_draft(const std::string& path);
+
+[[nodiscard]] std::string not_restored_text(std::size_t files);
 
 }  // namespace pvecm

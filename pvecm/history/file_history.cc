@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "pvecm/conflict/files_report.h"
+#include "totem/core/quoting.h"
 
 namespace pvecm {
 
@@ -14,8 +15,6 @@ namespace {
 totem::Unexpected<cfs::control::Error> history_error(std::string text) {
     return {{std::move(text)}};
 }
-
-std::string see_log(const std::string& path) { return ": see pvecm log " + file_label(path); }
 
 // cfsd gives no digest for these.
 bool is_in_priv(const FileVersion& version) { return version.exists && version.digest.empty(); }
@@ -42,6 +41,18 @@ std::string file_label(const std::string& path) {
 
 std::string version_label(const FileVersion& version) {
     return file_label(version.path) + '@' + std::to_string(version.number);
+}
+
+std::string FileHistory::command(const std::string& verb, const std::string& path,
+                                 std::optional<std::uint64_t> number) const {
+    std::string word = cfsd_->mount() + path;
+    if (number) {
+        word += '@' + std::to_string(*number);
+    } else if (word[word.find_last_not_of("0123456789")] == '@') {
+        word += '/';  // the end of the name is no version
+    }
+    return "pvecm " + verb + ' ' + totem::shell_word(word) +
+           (node_ != 0 ? " -node " + std::to_string(node_) : "");
 }
 
 FileHistory::Result<std::string> FileHistory::visit(

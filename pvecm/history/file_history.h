@@ -49,9 +49,18 @@ class FileHistory {
     };
     // What `version` replaced. If this node did not see the change, it asks the others.
     [[nodiscard]] Result<Change> change_of(const FileVersion& version) const;
+    // The same by this history alone, even if it has missed changes.
+    [[nodiscard]] Result<Change> own_change_of(const FileVersion& version) const;
+
+    // "pvecm VERB PATH@N" for this history, fit to be pasted in any working directory.
+    [[nodiscard]] std::string command(const std::string& verb, const std::string& path,
+                                      std::optional<std::uint64_t> number = {}) const;
+    // ": see pvecm log PATH"
+    [[nodiscard]] std::string see_log(const std::string& path) const {
+        return ": see " + command("log", path);
+    }
 
   private:
-    [[nodiscard]] Result<Change> own_change_of(const FileVersion& version) const;
     [[nodiscard]] std::optional<FileVersion> counterpart(const FileVersion& version) const;
 
     const Cfsd* cfsd_;

@@ -57,9 +57,11 @@ fs::path node_directory(const Context& context, const std::string& name) {
 }
 
 Error make_node_directory(const Context& context, const std::string& name) {
-    const fs::path own = node_directory(context, name);
-    for (const fs::path& path : {mount_of(context) / "priv/lock", own / "lxc", own / "openvz",
-                                 own / "priv", own / "qemu-server"}) {
+    std::vector<fs::path> paths{mount_of(context) / "priv/lock"};
+    for (const char* each : kNodeSubdirectories) {
+        paths.push_back(node_directory(context, name) / each);
+    }
+    for (const fs::path& path : paths) {
         std::error_code error;
         fs::create_directories(path, error);
         if (error) {

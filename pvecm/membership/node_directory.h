@@ -2,6 +2,7 @@
 // point. NAME is the host name up to its first dot.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <filesystem>
 #include <optional>
@@ -10,6 +11,8 @@
 #include "pvecm/command.h"
 
 namespace pvecm::membership {
+
+inline constexpr std::array kNodeSubdirectories{"lxc", "openvz", "priv", "qemu-server"};
 
 // What went wrong, for stderr and without the last line end; none on success.
 using Error = std::optional<std::string>;

@@ -5,6 +5,6 @@ quorate_test(pvecm_test
     config_change_test.cc
     files_report_test.cc
     small_commands_test.cc dialog_test.cc
-    restore_plan_test.cc redaction_test.cc
+    restore_plan_test.cc revert_test.cc redaction_test.cc
     explain_test.cc guests_test.cc guests_indirect_test.cc join_journal_test.cc sleep_refusal_test.cc
     DEPENDS pvecm_commands)
