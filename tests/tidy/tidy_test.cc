@@ -46,7 +46,7 @@ const std::vector<Room>& rooms() {
         {"totem/client", {"totem/core", "totem/group", "totem/api"}, true},
         {"totem/api", {"totem/core", "totem/link", "totem/group"}, true},
         {"votequorum/api", {"totem/core", "totem/group", "votequorum/core", "totem/api"}, true},
-        {"totem/host", {"totem/config", "totem/net/file_descriptor.h"}},
+        {"totem/host", {"totem/config", "totem/core/quoting.h", "totem/net/file_descriptor.h"}},
         {"totem/process", {"totem/core", "totem/config", "totem/net/file_descriptor.h"}},
         {"cfs/core", {"totem/core", "totem/client"}, true},
         {"cfs/core/config", {"totem/core", "totem/config", "cfs/core"}, true},
