@@ -85,6 +85,60 @@ TEST(FollowQuorum, TheWaitAddsUpWhileQuorumComesAndGoes) {
     EXPECT_TRUE(site.overrides(1));
 }
 
+// Node 1 of a pair has been without its partner and the device for a while.
+class Survivor : public Following {
+  public:
+    explicit Survivor(std::chrono::milliseconds outage) : Following({1, 2}, true) {
+        input(1, cfs::QuorumIs{false});
+        kill(2);
+        split({{1}, {2}});
+        settle();
+        lose_quorum_for(outage);
+    }
+    void lose_quorum_for(std::chrono::milliseconds outage) {
+        input(1, cfs::QuorumIs{false});
+        run(outage);
+        input(1, cfs::QuorumIs{true});
+    }
+    bool overrides_after(std::chrono::milliseconds time) {
+        run(time - 100ms);
+        const bool early = replica(1).writable();
+        run(200ms);
+        return !early && overrides(1);
+    }
+};
+
+TEST(FollowQuorum, TimeAloneCountsButForTheLastTwoSeconds) {
+    EXPECT_TRUE(Survivor(42s).overrides_after(2s));
+    EXPECT_TRUE(Survivor(3500ms).overrides_after(6500ms));
+}
+
+TEST(FollowQuorum, EachReturnOfTheDeviceLeavesThePartnerTwoSeconds) {
+    Survivor site(42s);
+    site.run(1500ms);
+    site.lose_quorum_for(5s);
+    EXPECT_TRUE(site.overrides_after(2s));
+}
+
+TEST(FollowQuorum, OnlyTimeWithQuorumCountsOnceAnotherNodeIsInTheRing) {
+    for (const auto late : {0ms, 1000ms, 1900ms}) {
+        Survivor site(42s);
+        site.run(late);
+        site.heal();
+        EXPECT_TRUE(site.overrides_after(10s - late)) << late.count();
+    }
+}
+
+TEST(FollowQuorum, ASurvivorGoesOnWritingWhileItsPartnerBoots) {
+    Survivor site(42s);
+    ASSERT_TRUE(site.overrides_after(2s));
+    site.heal();
+    EXPECT_TRUE(site.writes(1, "a"));
+    site.start(2);
+    site.meet();
+    EXPECT_TRUE(site.all_have("a") && site.is_regular());
+}
+
 TEST(FollowQuorum, ANewRingRefusesNoWriteUnderTheOverride) {
     Following site;
     site.kill(2);

@@ -3,6 +3,7 @@
 
 import re
 import signal
+import time
 import unittest
 
 import harness
@@ -97,10 +98,10 @@ class TwoHistories(proxmox_lab.ProxmoxTest):
 
 
 class Device(proxmox_lab.DeviceTest):
-    def writes_alone(self, node):
-        """Within 15 s of quorum."""
+    def writes_alone(self, node, seconds=15):
+        """Within that time of quorum."""
         wait_for("quorum", lambda: self.attempt(node, "status")[0] == 0, 90)
-        self.wait_status([node], 15, writable=True, automatic_override=True)
+        self.wait_status([node], seconds, writable=True, automatic_override=True)
         self.write(node, GUEST, "of node %d" % node)
 
     def rejoins(self, node, survivor):
@@ -127,8 +128,9 @@ class Device(proxmox_lab.DeviceTest):
         self.lab.lab("partition", "1", "2", "3")
         self.power_off(1)
         self.wait_status([2], 60, obstacle="no-quorum")
+        time.sleep(8)  # the outage lasts as long as time alone can count
         self.lab.lab("heal")
-        self.writes_alone(2)
+        self.writes_alone(2, 5)
         self.rejoins(1, 2)
 
     def test_the_other_cfsd_hangs(self):

@@ -7,6 +7,8 @@ namespace cfs::replication {
 namespace {
 
 constexpr int kRoundTripsPerWrite = 3;
+// The network that brings the quorum device back may bring another node too, with newer files.
+constexpr std::chrono::seconds kRingsMergeWithin{2};
 
 }  // namespace
 
@@ -26,16 +28,14 @@ bool AutomaticOverride::is_allowed() const {
 
 void AutomaticOverride::step(const CurrentEpoch& epoch) {
     const ReplicaOptions& options = context_->options();
-    ends_at_ = epoch && epoch->is_open() ? ends_at_ : std::nullopt;
-    if (const auto from = std::exchange(counted_until_, std::nullopt)) {
-        // A longer step is a pause of this process, which says nothing about the others.
-        waited_ += std::min<totem::Duration>(context_->now() - *from, 2 * options.repeat);
-    }
+    const bool open = epoch && epoch->is_open();
+    ends_at_ = open ? ends_at_ : std::nullopt;
+    waited_ += take_time_since(counted_until_);
+    count_time_alone(open);
     if (!group_->may_act() || !group_->foreign().empty()) {
         own_disk_since_.reset();
         return;
     }
-    const bool open = epoch && epoch->is_open();
     watch_own_disk(storage_->busy() && (!open || epoch->stored() <= epoch->turns().durable()));
     if (!group_->follows_quorum()) {
         return;
@@ -52,6 +52,43 @@ void AutomaticOverride::step(const CurrentEpoch& epoch) {
         counted_until_ = context_->now();
         context_->wake_at(context_->now() +
                           std::min<totem::Duration>(options.repeat, most - waited_));
+    }
+}
+
+void AutomaticOverride::left_group() {
+    known_.clear();
+    alone_ = {};
+    alone_until_.reset();
+}
+
+// A longer step is a pause of this process, which says nothing about the others.
+totem::Duration AutomaticOverride::take_time_since(std::optional<Instant>& from) const {
+    const Instant now = context_->now();
+    return std::min<totem::Duration>(now - std::exchange(from, std::nullopt).value_or(now),
+                                     2 * context_->options().repeat);
+}
+
+// A node that regains quorum alone has waited for the others already, and HA's minute is running.
+// One that meets another node gains nothing, since that node's cfsd may be about to start.
+void AutomaticOverride::count_time_alone(bool open) {
+    const ReplicaOptions& options = context_->options();
+    const totem::Duration rest = options.override_wait - waited_;
+    alone_ += take_time_since(alone_until_);
+    if (!group_->alone_in_ring() || !group_->follows_quorum() || !group_->foreign().empty() ||
+        (open && group_->may_act())) {
+        alone_ = {};
+    } else if (!group_->may_act()) {
+        const auto most = std::max<totem::Duration>(rest - kRingsMergeWithin, {});
+        alone_ = std::min(alone_, most);
+        if (alone_ < most) {
+            alone_until_ = context_->now();
+            context_->wake_at(context_->now() +
+                              std::min<totem::Duration>(options.repeat, most - alone_));
+        }
+    } else if (alone_ >= rest) {
+        waited_ += std::exchange(alone_, {});
+    } else if (alone_ > totem::Duration{}) {
+        context_->wake_at(context_->now() + rest - alone_);
     }
 }
 

@@ -22,7 +22,7 @@ class AutomaticOverride {
     // In each step, before the proposer.
     void step(const CurrentEpoch& epoch);
     void view_changed() { regular_failed_ = false; }
-    void left_group() { known_.clear(); }
+    void left_group();
 
     // The ring has been quorate without a replica quorum for long enough.
     [[nodiscard]] bool is_due() const;
@@ -36,6 +36,8 @@ class AutomaticOverride {
   private:
     [[nodiscard]] bool all_agree() const;
     [[nodiscard]] bool has_replica_quorum(const Epoch& epoch) const;
+    [[nodiscard]] totem::Duration take_time_since(std::optional<Instant>& from) const;
+    void count_time_alone(bool open);
     void watch_own_disk(bool awaited);
     void watch_open_epoch(const Epoch& epoch);
     void watch_proposal(const Epoch& epoch);
@@ -44,6 +46,10 @@ class AutomaticOverride {
     const Group* group_;
     const Storage* storage_;
     Exchange* exchange_;
+    // Time without quorum since the ring last had another node, or an epoch was open. It joins
+    // waited_ only when the two together make the override due.
+    totem::Duration alone_{};
+    std::optional<Instant> alone_until_;  // present while that time runs
     // Time with quorum since a replica quorum last did its work. A loss of quorum only pauses it.
     totem::Duration waited_{};
     std::optional<Instant> counted_until_;            // present while that time runs

@@ -56,6 +56,7 @@ class Group {
     // Whether half of the votes may be a replica quorum: the ring has exactly half and a quorum
     // device is configured, or the group has and two_node is in force.
     [[nodiscard]] bool may_act_as_half() const;
+    [[nodiscard]] bool alone_in_ring() const noexcept { return ring_nodes_.size() == 1; }
     // Whether the ring is too small for a replica quorum, whichever cfsd runs on it.
     [[nodiscard]] bool is_cut_off() const;
     // Whether quorum has lasted since this replica was in an open epoch without an override.
