@@ -9,6 +9,9 @@ struct stat FoundInode::attributes(Ownership ownership) const {
                          ? cfs::attributes(*view, *entry, ownership)
                          : removed_attributes(*entry, last_permissions, ownership);
     st.st_ctim = ctime;
+    if (mtime) {
+        st.st_atim = st.st_mtim = {static_cast<time_t>(*mtime), 0};
+    }
     return st;
 }
 
@@ -24,7 +27,11 @@ FoundInode InodeTable::find(Inode inode) const {
 
 FoundInode InodeTable::find_locked(Inode inode) const {
     if (EntryRef entry = view_->find(inode)) {
-        return {Presence::kInTree, std::move(entry), view_, 0, times_.of(inode)};
+        return {.presence = Presence::kInTree,
+                .entry = std::move(entry),
+                .view = view_,
+                .ctime = times_.of(inode),
+                .mtime = directory_times_.of(inode)};
     }
     if (const auto open = open_.find(inode); open != open_.end()) {
         const OpenFile& file = open->second;
@@ -164,6 +171,7 @@ std::vector<Notifier::Forget> InodeTable::publish(ViewRef view, const std::vecto
     // Under the lock, so that the time is later than any stat that showed the old state. After
     // follow(), so that a file that is replaced while tar reads it keeps its ctime.
     times_.record(std::chrono::system_clock::now(), *view_, *view, changed);
+    directory_times_.record(*view_, *view, changed);
     std::swap(view_, view);  // the old tree is freed after the lock is released
     return forget;
 }

@@ -18,6 +18,7 @@
 #include "cfs/core/tree/tree_view.h"
 #include "cfs/fuse/attributes.h"
 #include "cfs/fuse/change_times.h"
+#include "cfs/fuse/directory_times.h"
 #include "cfs/fuse/files.h"
 #include "cfs/fuse/known_inodes.h"
 #include "cfs/fuse/notifier.h"
@@ -40,6 +41,7 @@ struct FoundInode {
     ViewRef view{};
     mode_t last_permissions = 0;  // when it is not in the tree
     timespec ctime{};
+    std::optional<std::uint64_t> mtime{};  // in place of the entry's
 
     // Not when stale.
     [[nodiscard]] struct stat attributes(Ownership ownership) const;
@@ -104,6 +106,7 @@ class InodeTable {
     std::map<Inode, OpenFile> open_;
     RemovedFiles removed_;
     ChangeTimes times_{std::chrono::system_clock::now()};
+    DirectoryTimes directory_times_;
 };
 
 }  // namespace cfs

@@ -100,6 +100,37 @@ class Replace(files.FilesTest):
         self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
         self.assertIn((rename(), self.read(1, "kept")), [(["ENOENT"], "old"), ([], "wait")])
 
+    def only_a_new_or_removed_name_changes_the_time_of_the_directory(self):
+        def times_after(script):
+            self.lab.run(1, "sh", "-ec", "cd %s/timed; %s" % (MOUNT, script))
+            self.spread(1, 2)
+            return {int(self.lab.run(node, "stat", "-c", "%Y", MOUNT + "/timed")) for node in (1, 2)}
+
+        self.lab.run(1, "mkdir", MOUNT + "/timed")
+        for script in "touch new", "mv new other", "mv other status", "mkdir sub", "rm status":
+            self.assertEqual(times_after("touch status; touch -d @1000 ."), {1000})
+            self.assertEqual(self.replace(1, "timed/status", "deferred")["errors"], [])
+            self.assertEqual(times_after("echo stored >status.tmp.7; mv status.tmp.7 status; chmod 700 ."), {1000})
+            self.assertGreater(min(times_after(script)), 1000, script)
+        self.replace(1, "timed/status", "new", "replaced")
+        self.assertEqual(times_after("touch -d @2000 ."), {2000})
+        self.replace(1, "timed/first", "a new name")
+        self.assertGreater(min(times_after("true")), 2000)
+
+    def backups_see_a_replaced_and_a_renamed_file(self):
+        def copies():
+            self.spread(1, 2)
+            return self.lab.run(2, "sh", "-ec", """cd /run; mkdir -p by-tar; rsync -a --delete $0/saved by-rsync
+                tar -g /run/snapshot -cf level.tar -C $0 saved; tar -Gxf level.tar -C by-tar
+                for copy in by-*; do (cd $copy/saved; grep -r .); done""", MOUNT).split()
+
+        self.lab.run(1, "sh", "-ec", "mkdir $0; cd $0; echo old >file; touch -d @1000 file .", MOUNT + "/saved")
+        self.assertEqual(copies(), ["file:old"] * 2)
+        self.replace(1, "saved/file", "new")
+        self.assertEqual(copies(), ["file:new"] * 2)
+        self.lab.run(1, "mv", MOUNT + "/saved/file", MOUNT + "/saved/renamed")
+        self.assertEqual(copies(), ["renamed:new"] * 2)
+
     def test_replacing_files(self):
         self.ring([OURS] * 3, quorum="files_follow_quorum: yes\n")
         self.wait_status([1, 2, 3], synced=[1, 2, 3])
@@ -108,6 +139,8 @@ class Replace(files.FilesTest):
         self.a_replace_is_one_operation()
         self.a_guest_gets_no_second_configuration()
         self.a_file_that_waits_is_stored()
+        self.only_a_new_or_removed_name_changes_the_time_of_the_directory()
+        self.backups_see_a_replaced_and_a_renamed_file()
         self.a_restart_leaves_the_old_or_the_new_content()
         self.the_configuration_is_installed()
 
