@@ -33,6 +33,10 @@ void check_join(const Facts& facts, Findings& found);
 // What each cfsd has found by itself.
 void list_reports(const Facts& facts, Findings& found);
 
+[[nodiscard]] inline Millis now_of(const Facts& facts) {
+    return facts.present.events.empty() ? 0 : facts.present.events.front().stamp().time;
+}
+
 [[nodiscard]] inline bool has(const Findings& found, Cause cause) {
     return std::ranges::count(found, cause, &Finding::cause) != 0;
 }

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "health/checks.h"
+#include "health/flaps.h"
 #include "health/timeline.h"
 #include "totem/core/quoting.h"
 
@@ -12,6 +13,8 @@ namespace {
 // Failed or slow writes count as present for this long, and then as past.
 constexpr Millis kWritesPresent = 10'000;
 constexpr Millis kSlowMillis = std::chrono::milliseconds(WriteWatch::kSlow).count();
+// A node that is heard, and lost again before it has joined, can stall the ring for this long.
+constexpr Millis kJoinStallsRing = 30'000;
 
 // Read-only reasons that more replicas, or fewer expected votes, would end.
 constexpr auto kTooFew = std::to_array<std::string_view>(
@@ -99,6 +102,19 @@ class FileCheck {
         });
     }
 
+    // Why no answer may have come from any node, as a variant of kUnchecked; empty if unknown.
+    [[nodiscard]] std::string common_delay() const {
+        if (!none_has_answered()) {
+            return {};
+        }
+        if (transfer_runs() || has_poor_line()) {
+            return transfer_runs() ? "cfsd" : "line";
+        }
+        const Nodes back = reconnected(*facts_, {now_of(*facts_) - kJoinStallsRing});
+        const bool joins = !std::ranges::includes(facts_->members(), back);
+        return joins || facts_->votes.suspended ? "forming" : "";
+    }
+
     void check_absent(const ReplicaFacts& replica) {
         const bool remote = replica.node != facts_->self;
         if (replica.presence == Presence::kDown) {
@@ -113,10 +129,9 @@ class FileCheck {
         } else if (remote && is_unsynced(replica.node)) {
             merge(*found_,
                   {.cause = Cause::kCatchingUp, .nodes = {replica.node}, .variant = "silent"});
-        } else if (remote && none_has_answered() && (transfer_runs() || has_poor_line())) {
-            merge(*found_, {.cause = Cause::kUnchecked,
-                            .nodes = {replica.node},
-                            .variant = transfer_runs() ? "cfsd" : "line"});
+        } else if (remote && !common_delay().empty()) {
+            merge(*found_,
+                  {.cause = Cause::kUnchecked, .nodes = {replica.node}, .variant = common_delay()});
         } else if (!remote && facts_->host.cfsd_is_busy && facts_->host.load.is_overload()) {
             merge(*found_, {.cause = Cause::kFilesHung,
                             .nodes = {replica.node},

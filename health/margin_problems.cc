@@ -5,6 +5,7 @@
 
 #include "health/changes.h"
 #include "health/checks.h"
+#include "health/flaps.h"
 #include "health/problems.h"
 #include "health/repeats.h"
 
@@ -16,10 +17,6 @@ namespace {
 constexpr Millis kMarginPresent = 10'000;
 // Events that are this close to a membership change belong to it.
 constexpr Millis kAroundChange = 10'000;
-
-Millis now_of(const Facts& facts) {
-    return facts.present.events.empty() ? 0 : facts.present.events.front().stamp().time;
-}
 
 Period around(const Stamp& event) {
     return {event.time - kAroundChange, event.time + kAroundChange};
@@ -120,9 +117,23 @@ bool was_alone_too(const Timeline& timeline, const Stamped<Membership>& change, 
            });
 }
 
-void note_exclusions(const Timeline& timeline, const Stamped<Membership>& change,
+// When a third node vanishes from a forming ring, two sound ones can each see the other rejoin.
+bool is_bystander(const Facts& facts, const Stamped<Membership>& change, NodeId peer) {
+    if (!contains(change.joined, peer)) {
+        return false;
+    }
+    const Millis began = change.time - change.cause_within.value_or(0);
+    const Nodes back = reconnected(facts, {began - kAroundChange, change.time});
+    return !back.empty() && !contains(back, peer);
+}
+
+void note_exclusions(const Facts& facts, const Stamped<Membership>& change,
                      std::map<NodeId, std::vector<Millis>>& times) {
+    const Timeline timeline(facts.records);
     for (const NodeId peer : change.left) {
+        if (is_bystander(facts, change, peer)) {
+            continue;
+        }
         const Finding why = explain_departure(timeline, change, peer);
         const bool own =
             change.members.size() < change.left.size() || why.nodes == Nodes{change.node};
@@ -230,7 +241,7 @@ std::map<NodeId, std::vector<Millis>> recent_exclusions(const Facts& facts) {
     std::map<NodeId, std::vector<Millis>> times;
     for (const auto* change :
          timeline.all<Membership>({facts.self, kNoNode, {now - kRecent, now}})) {
-        note_exclusions(timeline, *change, times);
+        note_exclusions(facts, *change, times);
     }
     note_lapses(facts, times);
     return times;

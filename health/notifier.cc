@@ -5,6 +5,9 @@
 #include <tuple>
 #include <utility>
 
+#include "health/checks.h"
+#include "health/flaps.h"
+
 namespace health {
 
 namespace {
@@ -29,6 +32,26 @@ bool names(const Topic& topic, NodeId node) { return topic.first == node || topi
 Topic at_any_severity(Topic topic) {
     topic.name.erase(std::min(topic.name.find('/'), topic.name.size()));
     return topic;
+}
+
+Cause cause_of(const Topic& topic) { return cause_called(at_any_severity(topic).name); }
+
+// Over a long line, each side sees the other's replicas lag now and then.
+void excuse_distance(Findings& found) {
+    const auto lag = std::ranges::find(found, Cause::kLagging, &Finding::cause);
+    if (lag != found.end() && has(found, Cause::kSlowRoundTrip)) {
+        std::erase_if(found, [nodes = lag->nodes](const Finding& finding) {
+            return (finding.cause == Cause::kLagging || finding.cause == Cause::kLowRedundancy) &&
+                   finding.nodes == nodes;
+        });
+    }
+}
+
+// A node that hears several others and joins none of them reports only its lack of quorum.
+void excuse_own_joining(const Facts& facts, Findings& found) {
+    std::erase_if(found, [alone = facts.members().size() == 1](const Finding& finding) {
+        return alone && finding.cause == Cause::kUnresponsive && finding.nodes.size() > 1;
+    });
 }
 
 // Absent once the start is over. A keeper's wait after its boot does not count towards it.
@@ -84,6 +107,9 @@ std::vector<Finding> Excuses::news(Instant now, const Facts& facts, const Health
     }
     std::erase_if(until_, [now](const auto& entry) { return entry.second <= now; });
     starting_until_ = end_of_start(now, starting_until_, facts, found.empty());
+    excuse_distance(found);
+    excuse_own_joining(facts, found);
+    fold_flapping(facts, found);
     std::erase_if(found, [this, nodes = excused()](const Finding& finding) {
         return starting() || std::ranges::includes(nodes, finding.nodes);
     });
@@ -121,8 +147,11 @@ void Incidents::on_poll(Instant now, std::vector<Sighting> sightings, const Node
     for (const Sighting& sighting : sightings_) {
         present.insert(sighting.topics.begin(), sighting.topics.end());
     }
+    // What a flapping line hides has not ended.
+    const bool flaps = std::ranges::count(present, Cause::kFlapping, cause_of) != 0;
     for (auto& [topic, incident] : incidents_) {
-        if (incident.open() && (contains(away, topic.first) || contains(away, topic.second))) {
+        if (incident.open() && (contains(away, topic.first) || contains(away, topic.second) ||
+                                (flaps && may_follow_from_flapping(cause_of(topic))))) {
             incident.last_seen = now;
         } else if (now - incident.last_seen >= kSightingsKept && !present.contains(topic)) {
             incident.appearances = 0;

@@ -36,7 +36,7 @@ struct Sighting {
     bool own = false;      // of the observer's own interface, whose name no other node knows
 };
 
-// Leaves out what belongs to a clean reboot.
+// Leaves out what belongs to a clean reboot, and what only follows from a flapping or a long line.
 class Excuses {
   public:
     static constexpr std::chrono::minutes kReboot{15};

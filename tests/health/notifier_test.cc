@@ -138,6 +138,19 @@ TEST_F(Notifier, ADayOfFlappingGivesAFewMessagesAtAnyPace) {
     }
 }
 
+TEST_F(Notifier, WhatAQuarantineHidesEndsWithIt) {
+    EXPECT_EQ(run(20s, {about(Cause::kWritesSlow, 1)}), "+1;");
+    EXPECT_EQ(run(5min, {about(Cause::kFlapping, 3), about(Cause::kNotReceiving, 3)}), "+1;");
+    EXPECT_EQ(run(1min, {}), "-flapping-writes_slow;");
+}
+
+TEST_F(Notifier, LagIsNoNewsOnALongLine) {
+    const Finding lag = about(Cause::kLagging, 3);
+    const Finding spare = about(Cause::kLowRedundancy, 3);
+    EXPECT_EQ(run(1min, {about(Cause::kSlowRoundTrip, 3), lag, spare}), "+1;");
+    EXPECT_EQ(run(1min, {lag, spare}), "-slow_round_trip;+2;");
+}
+
 TEST_F(Notifier, ACleanRebootIsNewsOnlyIfTheNodeDoesNotReturnWell) {
     const std::vector<Finding> off{about(Cause::kCleanStop, 3), about(Cause::kLowRedundancy, 3)};
     EXPECT_EQ(run(10min, off), "");

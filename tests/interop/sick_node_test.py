@@ -2,6 +2,7 @@
 """A node with a bad line harms only itself, and a stall of the whole network harms nobody (docs/admin/failover.md)."""
 
 import contextlib
+import json
 import re
 import sys
 import unittest
@@ -107,6 +108,22 @@ class FlappingLine(unittest.TestCase):
             self.assertLess(lab.gap(3), 60)
             self.assertLess(max(lab.gap(1), lab.gap(2)), 45)
             lab.wait_members([1, 2, 3], 30)
+
+    @harness.long_only
+    def test_it_gives_one_message_from_each_side_and_one_at_its_end(self):
+        cut = '{kind = "cut", between = [[3], [1, 2]], at = "40s", for = "6s", every = "8s", until = "190s"}'
+        with booted(distant_third_node(150, cut), 300) as lab:
+            for node in 1, 2, 3:
+                lab.run(node, "sh", "-ec", "mkdir -p /etc/quorate/notify.d; touch /run/messages; "
+                        "test ! -e /usr/sbin/sendmail || mount --bind /bin/true /usr/sbin/sendmail")
+                lab.write(node, "/etc/quorate/notify.d/keep", "#!/bin/sh\n(cat; echo ,) >>/run/messages\n", "755")
+                lab.lab("start", str(node), "notify%d" % node, lab.program(node, "totemctl"), "notify", "run")
+            lab.play(harness.now() + 1)
+            subjects = [[re.match(r".*?] (\w+: \w+ \w+ \w+)", message["subject"])[1]
+                         for message in json.loads("[%s 0]" % lab.run(node, "cat", "/run/messages"))[:-1]]
+                        for node in (1, 2, 3)]
+        self.assertEqual(subjects, [["WARNING: Round trips between", "WARNING: node3 is flapping",
+                                     "ENDED: node3 is flapping"], [], ["CRITICAL: node3 is flapping"]])
 
     def assert_majority_goes_on(self, count, sick, latency, down, up):
         sound = [node for node in range(1, count + 1) if node not in sick]
