@@ -1,13 +1,15 @@
 """One writer that does what Proxmox's programs do, each piece of work after the last: a client of bench/files.
 
-usage: proxmox_writer.py files|pmxcfs SECONDS WORK...
+usage: proxmox_writer.py files|mount|pmxcfs SECONDS WORK...
 
 change   one change: the renewal of a lock
 replace  a file is written as NAME.tmp.PID and renamed, which is three changes
 locked   a replace under a lock, which is five
 guest    a new guest: its file, 0.1 s under the storage's lock, its file again, and a locked update; thirteen changes
+stat     the attributes of a guest's file, by its path; the model has none
 
-`files` works in /etc/pve. `pmxcfs` is a model of it on the ring: for each change it sends one group message, and waits
+`files` works in the /etc/pve of cfsd, and `mount` in any, where it counts no operations.
+`pmxcfs` is a model of it on the ring: for each change it sends one group message, and waits
 for its delivery. It leaves out FUSE and the database, so the real pmxcfs is slower. Each work is repeated for SECONDS,
 and at least twice. The output is JSON: for each work, the times in ms, and the token rotations and operations of all.
 """
@@ -24,6 +26,7 @@ from proxmox_load import LOCKS, put  # noqa: E402
 from timed_load import CPG_TYPE_AGREED, CS_OK, Deliver, GroupName, Vector  # noqa: E402
 
 CS_DISPATCH_ONE, CS_ERR_TRY_AGAIN, CMAP_MAP_STATS = 1, 6, 1
+GUEST = "/etc/pve/nodes/node1/qemu-server/99999.conf"
 MARK = "/var/lib/pve-cluster/cfs.db.mark"
 MARK_INDEX = slice(21, 29)  # the log index of the last stored operation; see cfs/store/mark_file.cc
 
@@ -35,9 +38,11 @@ def call(function: Callable[..., int], *arguments: object) -> None:
         sys.exit("%s: error %d" % (function.__name__, status))
 
 
-class Files:
+class Mount:
     def __init__(self) -> None:
         os.makedirs(LOCKS + "/bench", exist_ok=True)
+        os.makedirs(os.path.dirname(GUEST), exist_ok=True)
+        put(GUEST, "memory: 512")
 
     def change(self) -> None:
         os.utime(LOCKS + "/bench", (0, time.time()))
@@ -51,6 +56,11 @@ class Files:
     def unlock(self) -> None:
         os.rmdir(LOCKS + "/bench_cfg")
 
+    def operations(self) -> int:
+        return 0
+
+
+class Files(Mount):
     def operations(self) -> int:
         """Of all nodes. While the disk is behind, the count is too."""
         with open(MARK, "rb") as mark:
@@ -83,7 +93,7 @@ class Pmxcfs:
         return self.delivered
 
 
-Writer = Files | Pmxcfs
+Writer = Mount | Pmxcfs
 
 
 def locked(writer: Writer, size: int = 600) -> None:
@@ -101,9 +111,9 @@ def guest(writer: Writer) -> None:
     locked(writer, 6000)
 
 
-WORK: dict[str, Callable[[Writer], None]] = {
+WORK: dict[str, Callable[[Writer], object]] = {
     "change": lambda writer: writer.change(), "replace": lambda writer: writer.replace(600),
-    "locked": locked, "guest": guest}
+    "locked": locked, "guest": guest, "stat": lambda _: os.stat(GUEST)}
 
 
 class Ring:
@@ -129,7 +139,7 @@ def measure(writer: Writer, ring: Ring, work: str, seconds: float) -> dict[str, 
 def main() -> None:
     kind, seconds, *works = sys.argv[1:]
     ring = Ring()
-    writer: Writer = Files() if kind == "files" else Pmxcfs()
+    writer: Writer = Files() if kind == "files" else Mount() if kind == "mount" else Pmxcfs()
     writer.change()  # so that the first one that counts follows another too
     print(json.dumps({work: measure(writer, ring, work, float(seconds)) for work in works}))
 

@@ -1,0 +1,66 @@
+"""bench/files --pmxcfs: the same calls on cfsd and on the real pmxcfs."""
+
+import argparse
+import json
+import os
+import shutil
+import statistics
+import subprocess
+from collections.abc import Callable
+
+import harness
+import proxmox_writer
+
+Times = dict[str, float]  # in ms, by work
+
+
+def program(name: str) -> str:
+    if not (path := shutil.which(name)):
+        raise argparse.ArgumentTypeError("%s is not a program; on Proxmox VE, give /usr/bin/pmxcfs" % name)
+    return os.path.abspath(path)
+
+
+def objection(options: argparse.Namespace) -> str:
+    """Why the options would give no fair comparison; empty if they do."""
+    if not options.pmxcfs:
+        return "--work stat needs --pmxcfs, since the model has no files" if "stat" in options.work else ""
+    for name in "tables", "beside", "sync", "no_disk":
+        if getattr(options, name):
+            return "--pmxcfs has its own table, peer and disks, so leave out --" + name.replace("_", "-")
+    if not os.path.isdir(options.disk) or subprocess.check_output(
+            ["stat", "-fc", "%T", options.disk], text=True).strip() in ("tmpfs", "ramfs"):
+        return "--disk: with --pmxcfs, give a directory on a real disk, which %s is not" % options.disk
+    return ""
+
+
+def start(cluster: harness.Cluster, path: str) -> None:
+    nodes = cluster.nodes()
+    for node in nodes:
+        # pmxcfs needs the address of its host name.
+        cluster.write(node, "/etc/hosts", "".join("%s node%d\n" % (cluster.address(each), each) for each in nodes))
+        cluster.lab("start", str(node), "pmxcfs%d" % node, path, "-f")
+    for node in nodes:
+        harness.wait_for("pmxcfs of node %d has met all others" % node, lambda: cluster.run(
+            node, "sh", "-c", "cd /etc/pve && test -e .members && echo >ready && cat .members",
+            check=False).count('"online": 1') == len(nodes), 60)
+
+
+def measure(cluster: harness.Cluster, replace: Callable[[int, float], dict[str, float]],
+            options: argparse.Namespace) -> Times:
+    replace(max(options.writers), 1)  # makes the directories, and fills the log of the database
+    runs = json.loads(cluster.run(options.on, "python3", proxmox_writer.__file__, "mount", str(options.seconds),
+                                  *options.work, timeout=600 + len(options.work) * options.seconds))
+    times = {work: statistics.median(run["times"]) for work, run in runs.items()}
+    for writers in options.writers:
+        times["%d writers, by file" % writers] = 1000 / replace(writers, options.seconds)["rate"]
+    return times
+
+
+def show(rounds: list[list[Times]], nodes: int) -> None:
+    """Each round has the times of cfsd, and then those of pmxcfs."""
+    print("| nodes | work | cfsd, ms | pmxcfs, ms | speed of cfsd / pmxcfs |\n| --- | --- | --- | --- | --- |")
+    for work in rounds[0][0]:
+        columns = zip(*((ours[work], peer[work], peer[work] / ours[work]) for ours, peer in rounds))
+        cells = ("%.3g (%.3g-%.3g)" % (statistics.median(each), min(each), max(each)) for each in columns)
+        print("| %d | %s | %s |" % (nodes, work, " | ".join(cells)))
+    print(flush=True)
