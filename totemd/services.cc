@@ -210,9 +210,11 @@ class Services::HostDoor final : public group::Door {
         if (std::exchange(s.reset_due_, false)) {
             s.voting_->service.give_up_override(out);
         }
-        if (s.voting_ && s.watcher_->cancel_wait_for_all) {
-            s.watcher_->cancel_wait_for_all =
-                s.voting_->service.cancel_wait_for_all(out) == votequorum::Outcome::kNoRoom;
+        if (s.watcher_->cancel_wait_for_all) {
+            // Setting a key to the value that it has notifies no tracker.
+            s.map_.set_internal("quorum.cancel_wait_for_all", CmapValue::u8(0));
+            s.watcher_->cancel_wait_for_all = s.voting_ && s.voting_->service.cancel_wait_for_all(
+                                                               out) == votequorum::Outcome::kNoRoom;
         }
         if (std::exchange(s.leave_due_, false)) {
             s.voting_->service.leave(out);
