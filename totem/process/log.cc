@@ -91,7 +91,7 @@ class LogFile {
   public:
     explicit LogFile(std::string path)
         : path_(std::move(path)),
-          fd_(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0660)) {}
+          fd_(::open(path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0664)) {}
     ~LogFile() {
         if (fd_ >= 0) {
             ::close(fd_);
