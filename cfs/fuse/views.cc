@@ -99,8 +99,7 @@ std::string link_target(ViewKind kind, const std::string& node) {
     }
 }
 
-struct stat view_attributes(const ViewEntry& view, std::size_t size, std::uint64_t started,
-                            Ownership ownership) {
+struct stat view_attributes(const ViewEntry& view, std::size_t size, Ownership ownership) {
     struct stat st {};
     st.st_ino = raw(kernel_inode(view.kind));
     st.st_nlink = 1;
@@ -108,9 +107,6 @@ struct stat view_attributes(const ViewEntry& view, std::size_t size, std::uint64
     st.st_gid = ownership.group;
     st.st_size = static_cast<off_t>(size);
     st.st_blksize = 4096;
-    st.st_mtim.tv_sec = static_cast<time_t>(started);
-    st.st_atim = st.st_mtim;
-    st.st_ctim = st.st_mtim;
     if (view.link) {
         st.st_mode = S_IFLNK | (ownership.writable ? 0755U : 0555U);
     } else {

@@ -48,9 +48,9 @@ struct ViewEntry {
 // Where a link leads to: relative, and perhaps to nothing yet.
 [[nodiscard]] std::string link_target(ViewKind kind, const std::string& node);
 
-// `size`: of the text, or of the link's target. `started`: when the daemon was, s.
+// `size`: of the text, or of the link's target. All times are 0, as on pmxcfs.
 [[nodiscard]] struct stat view_attributes(const ViewEntry& view, std::size_t size,
-                                          std::uint64_t started, Ownership ownership);
+                                          Ownership ownership);
 
 // What was written to .debug: "0\n" or "1\n" at offset 0; absent: anything else.
 [[nodiscard]] std::optional<bool> parse_debug(std::string_view text, std::uint64_t offset);

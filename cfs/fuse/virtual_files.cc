@@ -74,7 +74,7 @@ std::string VirtualFiles::text(ViewKind kind) {
 struct stat VirtualFiles::attributes_of(const ViewEntry& file) {
     const std::size_t size =
         file.kind == ViewKind::kGuests ? guest_list()->size() : text(file.kind).size();
-    return view_attributes(file, size, started_, context_.ownership());
+    return view_attributes(file, size, context_.ownership());
 }
 
 // The kernel caches nothing of them, so nothing has to be invalidated.
