@@ -320,6 +320,7 @@ class Process(files.FilesTest):
         self.lab.run(1, files.CFSD)
         self.write(1, "mine", "yes")
         self.assertEqual(self.lab.run(1, "cat", "/run/cfsd.pid").strip(), self.pid(1))
+        self.assertEqual(self.lab.run(1, "cat", "/run/pve-cluster.pid").strip(), self.pid(1))
         said = self.lab.run(1, "sh", "-c", files.CFSD + "; echo status $?")
         self.assertIn("another cfsd serves /etc/pve already", said)
         self.assertIn("status 255", said)

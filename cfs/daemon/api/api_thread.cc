@@ -51,17 +51,28 @@ std::error_code make_run_directory(const std::string& path, std::optional<std::u
     return error;
 }
 
-// While this file exists, Proxmox's clients wait up to 10 s for the service instead of failing.
-class RestartFlag {
+// The files by which programs know whether pmxcfs runs. Monitors and scripts read the pid file.
+// While the flag exists, Proxmox's clients wait up to 10 s for the service instead of failing.
+class RunFiles {
   public:
-    explicit RestartFlag(const std::string& root)
-        : path_(root + "/run/pve-cluster/cfs-restart-flag") {}
+    explicit RunFiles(const std::string& root)
+        : pid_(root + "/run/pve-cluster.pid"), flag_(root + "/run/pve-cluster/cfs-restart-flag") {}
 
-    void clear() const { ::unlink(path_.c_str()); }
-    [[nodiscard]] bool set() const { return std::ofstream(path_).good(); }
+    [[nodiscard]] bool show_running() const {
+        ::unlink(flag_.c_str());
+        std::ofstream file(pid_);
+        file << ::getpid() << '\n' << std::flush;
+        return file.good() && ::chmod(pid_.c_str(), 0644) == 0;
+    }
+
+    [[nodiscard]] bool show_stopped() const {
+        ::unlink(pid_.c_str());
+        return std::ofstream(flag_).good();
+    }
 
   private:
-    std::filesystem::path path_;
+    std::filesystem::path pid_;
+    std::filesystem::path flag_;
 };
 
 }  // namespace
@@ -74,7 +85,7 @@ class ApiThread::Loop {
           group_({local, around.line.door_suffix(), around.line.root,
                   [this](const std::string& text) { log(Severity::kWarning, text); }},
                  around.published),
-          restart_flag_(around.line.root) {
+          run_files_(around.line.root) {
         constexpr std::uint8_t kInfo = 6;
         backend_.add_log_entry({.pid = static_cast<std::uint32_t>(::getpid()),
                                 .priority = kInfo,
@@ -105,7 +116,7 @@ class ApiThread::Loop {
             group_.run(clock_now());
             wait();
         }
-        if (service_ && !restart_flag_.set()) {
+        if (service_ && !run_files_.show_stopped()) {
             log(Severity::kInfo, "cannot create /run/pve-cluster/cfs-restart-flag");
         }
         service_.reset();
@@ -134,7 +145,9 @@ class ApiThread::Loop {
         const auto problem = service_->listen();
         const bool retried = std::exchange(listen_at_, std::nullopt).has_value();
         if (!problem) {
-            restart_flag_.clear();
+            if (!run_files_.show_running()) {
+                log(Severity::kInfo, "cannot write /run/pve-cluster.pid");
+            }
             log(retried ? Severity::kNotice : Severity::kDebug, "serving pve2");
             return;
         }
@@ -197,7 +210,7 @@ class ApiThread::Loop {
     const std::optional<std::uint32_t> reader_gid_ = file_group();
     ApiBackend backend_;
     StatusGroup group_;
-    RestartFlag restart_flag_;
+    RunFiles run_files_;
     std::unique_ptr<api::Service> service_;  // null while its name is taken
     std::optional<Instant> listen_at_;
     std::shared_ptr<Inbox<Item>> inbox_ = std::make_shared<Inbox<Item>>();
