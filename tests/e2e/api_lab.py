@@ -17,6 +17,14 @@ RRD = os.path.join(harness.BUILD, "rrd")
 RRD_FILES = "/var/lib/rrdcached/db"
 
 
+def start_rrdcached(lab, node):
+    subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), RRD, "rrd"], check=True)
+    lab.run(node, "mkdir", "-p", RRD_FILES)
+    lab.lab("start", str(node), "rrdcached%d" % node, RRD + "/usr/bin/rrdcached", "-g", "-B", "-F",
+            "-b", RRD_FILES, "-l", "unix:/run/rrdcached.sock", "-p", "/run/rrdcached.pid")
+    wait_for("rrdcached", lambda: "rrdcached.sock" in lab.run(node, "ls", "/run"), 60)
+
+
 class Client:
     """One connection on a node. A call sends a request and returns the reply."""
 
@@ -63,11 +71,7 @@ class ApiTest(files.FilesTest):
                  lambda: client(request) == reply, 15)
 
     def start_rrdcached(self, node):
-        subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), RRD, "rrd"], check=True)
-        self.lab.run(node, "mkdir", "-p", RRD_FILES)
-        self.lab.lab("start", str(node), "rrdcached%d" % node, RRD + "/usr/bin/rrdcached", "-g", "-B", "-F",
-                     "-b", RRD_FILES, "-l", "unix:/run/rrdcached.sock", "-p", "/run/rrdcached.pid")
-        wait_for("rrdcached", lambda: "rrdcached.sock" in self.lab.run(node, "ls", "/run"), 10)
+        start_rrdcached(self.lab, node)
 
     def rrdtool(self, node, *words):
         return self.lab.run(node, RRD + "/usr/bin/rrdtool", *words, check=False)
