@@ -9,6 +9,7 @@
 #include "pvecm/config_change.h"
 #include "pvecm/new_file.h"
 #include "pvecm/system/run_program.h"
+#include "totem/host/config_file.h"
 #include "totem/process/child_process.h"
 
 namespace pvecm {
@@ -121,6 +122,19 @@ Reply remove_device(Daemons& daemons) {
     return error ? Reply{Unexpected{*error}} : Message{};
 }
 
+Reply install_without_device(Context& context, const std::string& text) {
+    const std::string path = context.config.path();
+    const auto present = read_text(path);
+    if (!present) {
+        return Unexpected{present.error()};
+    }
+    const auto problems = examine_successor(context, *present, text, path).problems;
+    const std::string error = problems.empty()
+                                  ? totem::host::replace_config_file(path, text, "pvecm")
+                                  : to_string(problems.front());
+    return error.empty() ? Reply{Message{}} : Unexpected{error};
+}
+
 }  // namespace
 
 totem::Result<std::string, std::string> qnetd_authority(const std::string& host) {
@@ -140,6 +154,9 @@ Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*c
     const std::string data = request.text("data");
     if (step == "state") {
         return device_state();
+    }
+    if (step == "unlist") {
+        return install_without_device(context, data);
     }
     if (step == "remove") {
         return remove_device(context.daemons);

@@ -11,7 +11,6 @@
 #include "pvecm/change/running_config.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
-#include "pvecm/membership/local_state.h"
 #include "reconfig/change/forecast.h"
 #include "totem/config/quorum_check.h"
 #include "totem/core/quoting.h"
@@ -228,41 +227,74 @@ std::string set_up_device(Context& context, const Values& values) {
     return error;
 }
 
-// If the nodes online have no quorum without the device, the administrator must declare the others
-// to be off.
+// Whether the missing nodes must be off: those online would need an override, or have no quorum
+// now, or would leave the device to nodes that have a quorum with it.
+bool removal_may_split(const reconfig::change::Layout& from, const reconfig::change::Layout& to,
+                       const reconfig::change::Observation& seen) {
+    const std::uint64_t missing = from.node_votes() - from.votes_of(seen.online(from.ids()));
+    return !seen.quorate || !has_quorum(to, seen) ||
+           totem::Votes{missing + from.device_votes, from.expected()}.is_majority(
+               totem::Tie::kLoses);
+}
+
 std::string confirm_others_are_off(Context& context, const Values& values,
                                    const std::string& offline) {
     if (values.flag("yes") ||
-        dialog::agrees(context,
-                       {"Without the QDevice, the cluster has no quorum without " + offline +
-                        ". If a node is only cut off, both sides may act "
-                        "independently.\nIs it off, or separated?"})) {
+        dialog::agrees(context, {"Missing: " + offline +
+                                     ". A node that is only cut off keeps the QDevice and its "
+                                     "votes, so both sides may act "
+                                     "independently.\nIs each missing node off, or separated?",
+                                 dialog::Unattended::kRefusesUnlessPiped})) {
         return {};
     }
-    return "without the QDevice, the cluster would have no quorum. If " + offline +
+    return "nothing was changed. If " + offline +
            " is off or separated, run: pvecm qdevice remove -yes";
 }
 
-// No override outweighs a device that does not vote. So a node that is alone first removes the
-// device from its own file.
-std::string drop_device_locally(Context& context, const ConfigChange& draft) {
-    const auto file = draft.preview();
-    if (!file) {
-        return file.error();
+// This node comes last, since its own state shows whether the command has finished.
+std::string on_others_first(NodeSessions& sessions, const Message& request) {
+    auto& hosts = sessions.hosts();
+    for (auto node = hosts.rbegin(); node != hosts.rend(); ++node) {
+        if (const Reply done = node->call("qdevice", request); !done) {
+            return done.error() + "\nRepeat the command to finish it";
+        }
     }
-    const unsigned mode = draft.config().totem.key.empty() ? 0644 : 0600;
-    if (const auto error = membership::overwrite_file(context.config.path(), mode, file->text)) {
-        return *error;
-    }
-    const auto error = context.cluster.reload();
-    return error ? error->text : std::string{};
+    return {};
 }
 
-// In a cluster of one, cfsd may bring that file into /etc/pve before pvecm does.
-bool cfsd_took_local_file(Context& context) {
-    const auto file = ConfigChange::begin(context);
-    return file && file->config().nodes.size() == 1 && file->config().quorum.device.model.empty() &&
-           file->text() == config_in_use(context).file;
+// If no override outweighs a device that does not vote, /etc/pve cannot be written. So the members
+// first remove the device from their own files.
+std::string drop_device_on_hosts(Context& context, NodeSessions& sessions,
+                                 const ConfigChange& draft, const WrittenConfig& file) {
+    if (std::string error = on_others_first(sessions, {{"step", "unlist"}, {"data", file.text}});
+        !error.empty()) {
+        return error;
+    }
+    if (const auto error = context.cluster.reload()) {
+        return error->text;
+    }
+    // A member's late reload would end the override that may follow.
+    const auto layout = layout_of(context, file.text);
+    const auto loaded = [&] {
+        const auto seen = observe(context, draft.config());
+        const auto view = context.cluster.look();
+        return seen && view && not_running(layout.ids(), file.version, *seen).empty() &&
+               view->sums.highest_expected <= std::max(layout.expected(), layout.node_votes());
+    };
+    return totem::process::wait_until(loaded, std::chrono::seconds{30})
+               ? std::string{}
+               : "the QDevice's votes are still expected; pvecm explain says why. Then repeat the "
+                 "command";
+}
+
+// cfsd may bring the members' file into /etc/pve before pvecm does.
+bool cfsd_took_hosts_file(Context& context) {
+    const auto taken = [&] {
+        const auto file = ConfigChange::begin(context);
+        return file && file->config().quorum.device.model.empty() &&
+               file->text() == config_in_use(context).file;
+    };
+    return totem::process::wait_until(taken, std::chrono::seconds{5});
 }
 
 // A sleeper would miss the change, and could then get the device's vote by its old file. Without
@@ -281,8 +313,13 @@ std::string why_device_stays(const totem::config::ClusterConfig& config, bool de
            "delnode'";
 }
 
+struct ReachedNodes {
+    NodeSessions online;
+    std::string offline;  // their names
+};
+
 // The daemons vote until no node counts on them. Only then are they stopped.
-std::string unlist_device(Context& context, const Values& values, const std::string& offline,
+std::string unlist_device(Context& context, const Values& values, ReachedNodes& nodes,
                           ConfigChange& draft, StagedChange& change) {
     StagedChange::Options options{
         .request = {.written = draft.config().quorum.device.model.empty()}};
@@ -297,24 +334,29 @@ std::string unlist_device(Context& context, const Values& values, const std::str
         return error;
     }
     const auto layout = layout_of(context, target->text);
+    const auto before = layout_of(context, draft.text());
     // Until the reload, an interrupted run's quorum is still the device's.
     const bool lowered =
         options.request.written && seen->quorate && seen->lowered_to != 0 &&
         not_running({seen->self}, draft.config().totem.config_version, *seen).empty();
-    if (!offline.empty() && !has_quorum(layout, *seen) && !lowered) {
-        error = confirm_others_are_off(context, values, offline);
+    if (!nodes.offline.empty() && removal_may_split(before, layout, *seen) && !lowered) {
+        error = confirm_others_are_off(context, values, nodes.offline);
         options.request.off = reconfig::change::without(layout.ids(), seen->online(layout.ids()));
     }
     if (error.empty() && !options.request.written && !seen->quorate && !seen->device_voting &&
-        seen->members.size() == 1) {
-        error = drop_device_locally(context, draft);
+        !can_override(before, *seen, totem::kNoNode)) {
+        error = drop_device_on_hosts(context, nodes.online, draft, *target);
+    }
+    if (!error.empty()) {
+        return error;
     }
     if (!options.request.written) {
         options.base = config_in_use(context).text;
     }
-    error = error.empty() ? change.plan(draft, std::move(options)).value_or("") : error;
+    const bool on_hosts = options.base && layout_of(context, *options.base).device_votes == 0;
+    error = change.plan(draft, std::move(options)).value_or("");
     error = error.empty() ? change.run().value_or("") : error;
-    return error.empty() || cfsd_took_local_file(context) ? std::string{} : error;
+    return error.empty() || (on_hosts && cfsd_took_hosts_file(context)) ? std::string{} : error;
 }
 
 // Takes the offline nodes out of `cluster`, and returns their names.
@@ -333,7 +375,7 @@ std::string take_down_device(Context& context, const Values& values) {
     const bool interrupted = StagedChange::was_interrupted(context, "qdevice remove");
     StagedChange change{context, "qdevice remove"};
     auto cluster = ClusterNodes::read(context);
-    // Not begin(): after drop_device_locally(), the cluster's file is older than this node's.
+    // Not begin(): after drop_device_on_hosts(), the cluster's file is older than this node's.
     const auto shared = read_text(context.shared_config_path);
     if (!cluster || !shared) {
         return cluster ? check_mounted(context).value_or(shared.error()) : cluster.error();
@@ -350,13 +392,9 @@ std::string take_down_device(Context& context, const Values& values) {
     if (!sessions) {
         return sessions.error();
     }
-    std::string error = unlist_device(context, values, offline, *draft, change);
-    // This node comes last, since its certificates show that the command has not finished.
-    auto& hosts = sessions->hosts();
-    for (auto node = hosts.rbegin(); error.empty() && node != hosts.rend(); ++node) {
-        const Reply done = node->call("qdevice", {{"step", "remove"}});
-        error = done ? error : done.error() + "\nRepeat the command to finish it";
-    }
+    ReachedNodes nodes{std::move(*sessions), offline};
+    std::string error = unlist_device(context, values, nodes, *draft, change);
+    error = error.empty() ? on_others_first(nodes.online, {{"step", "remove"}}) : error;
     if (!error.empty()) {
         return error;
     }
