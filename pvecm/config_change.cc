@@ -27,6 +27,16 @@ config::TotemConfig totem_of(const std::string& text) {
     return loaded.draft ? loaded.draft->totem : config::TotemConfig{};
 }
 
+// The installed file may have lost the provider that still runs.
+bool has_provider(Context& context, const std::string& installed) {
+    if (const auto file = config::parse(installed, "corosync.conf").draft;
+        file && !file->quorum.provider.empty()) {
+        return true;
+    }
+    const auto view = context.cluster.look();
+    return view && view->votequorum;
+}
+
 // A missing file is empty.
 Result<std::string, std::string> text_or_nothing(const std::string& path) {
     std::error_code error;
@@ -100,6 +110,10 @@ config::Verdict examine_successor(Context& context, const std::string& present,
     if (!verdict.problems.empty() && !present.empty()) {
         verdict.problems = new_problems(
             verdict.problems, examine(candidate_of(context, present, file_name)).problems);
+    }
+    if (verdict.problems.empty() && file.loaded.draft &&
+        file.loaded.draft->quorum.provider.empty() && has_provider(context, present)) {
+        verdict.problems.push_back(totem::host::dropped_provider(file_name));
     }
     const std::string name = totem_of(present).cluster_name;
     if (const auto& draft = file.loaded.draft;

@@ -43,6 +43,10 @@ std::string worse(const config::LoadResult& wanted, const config::LoadResult& pr
     if (!fresh.empty()) {
         fresh = new_problems(fresh, problems_in(present, to));
     }
+    if (fresh.empty() && wanted.draft && wanted.draft->quorum.provider.empty() && present.draft &&
+        !present.draft->quorum.provider.empty()) {
+        fresh.push_back(totem::host::dropped_provider(wanted.draft->file));
+    }
     if (fresh.empty()) {
         return {};
     }

@@ -107,4 +107,10 @@ config::Verdict examine_on_host(const config::Candidate& file,
     return verdict;
 }
 
+config::Problem dropped_provider(const std::string& file_name) {
+    return {Stage::kTotem, file_name, 0,
+            "the file drops the quorum provider, so every part of a split cluster would be "
+            "quorate. Write 'provider: corosync_votequorum' in a top-level section quorum"};
+}
+
 }  // namespace totem::host

@@ -21,4 +21,7 @@ struct ConfigPaths {
                                               const config::ResolveOptions& options,
                                               const ConfigPaths& paths);
 
+// The problem of a file without a quorum provider, for a cluster that has one.
+[[nodiscard]] config::Problem dropped_provider(const std::string& file_name);
+
 }  // namespace totem::host
