@@ -8,7 +8,6 @@
 #include "cfs/core/replica/histories/relations.h"
 #include "cfs/core/tree/ha_status.h"
 #include "totem/core/mutant.h"
-#include "totem/core/votes.h"
 
 namespace cfs::replication {
 
@@ -216,13 +215,10 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
     return aside;
 }
 
-// A half that went on while this node was away is routine, unless this node loses writes by it.
+// A side that went on while this node was away is routine, unless this node loses writes by it.
 void CatchUp::report_overridden(const Adoption& next) {
-    const Lineage& theirs = next.lineage;
-    const Voting& votes = theirs.override_quorum;
-    if (storage_->record().origin == EpochName{} ||
-        !has_unseen_override(theirs, storage_->record().lineage) ||
-        (totem::Votes{votes.total(), votes.expected}.is_half() && !next.batch.aside)) {
+    if (!next.batch.aside || storage_->record().origin == EpochName{} ||
+        !has_unseen_override(next.lineage, storage_->record().lineage)) {
         return;
     }
     std::uint64_t replaced = 0;
