@@ -1,5 +1,6 @@
 // Whether corosync.conf is the same in the cluster's files, on the host and in each ring daemon.
 #include "health/checks.h"
+#include "health/timeline.h"
 #include "totem/core/quoting.h"
 
 namespace health {
@@ -11,13 +12,26 @@ constexpr Millis kUptake = 10'000;
 // The next change breaks a lock after this time.
 constexpr Millis kLockLifetime = 120'000;
 
+// A ring may do without quorum on purpose. But cfsd cannot, and a node that has ever lacked quorum
+// had a provider then.
+bool needs_provider(const Facts& facts) {
+    return (!facts.replicas.empty() && facts.replicas.front().presence == Presence::kRunning) ||
+           Timeline(facts.records)
+                   .first<Quorum>({facts.self}, having(&Quorum::quorate, Quorate::kNo)) != nullptr;
+}
+
 void check_provider(const Facts& facts, Findings& found) {
-    if (facts.config.provider == ConfigFacts::Provider::kFine) {
+    using Provider = ConfigFacts::Provider;
+    const Provider provider = facts.config.provider;
+    if (provider == Provider::kFine && (facts.votes.counted || !needs_provider(facts))) {
         return;
     }
     Finding finding{Cause::kNoQuorumProvider, {facts.self}};
-    if (facts.config.provider == ConfigFacts::Provider::kNeedsRestart) {
-        finding.remedy = {{facts.self, "systemctl restart totemd"}};
+    if (provider == Provider::kNeedsRestart) {
+        finding.remedy = {{facts.self, facts.has_pvecm ? "systemctl restart totemd"
+                                                       : "systemctl restart corosync"}};
+    } else if (provider == Provider::kEndsAtRestart) {
+        finding.variant = "dropped";
     }
     found.push_back(finding);
 }

@@ -32,6 +32,8 @@ struct NodeFacts {
 
     bool asleep = false;  // it is off on purpose, or may be switched off
     bool keeper = false;  // it has extra votes while others sleep
+    // Of a member: by how much `votes` exceeds what this node's corosync.conf gives it.
+    std::int64_t unlisted_votes = 0;
 };
 
 // Sums include the quorum device.
@@ -88,7 +90,7 @@ struct ReplicaFacts {
 };
 
 struct ConfigFacts {
-    enum class Provider : std::uint8_t { kFine, kMissing, kNeedsRestart };
+    enum class Provider : std::uint8_t { kFine, kMissing, kNeedsRestart, kEndsAtRestart };
     bool exists = true;         // this host is in a cluster
     bool lost = false;          // it is, but its file is gone
     bool removes_self = false;  // the host's file has a node list without this node

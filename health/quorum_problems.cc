@@ -29,15 +29,44 @@ void check_device(const Facts& facts, Findings& found) {
     }
 }
 
-// The votes of a device stay expected while it does not vote.
-std::vector<Step> override_steps(const Facts& facts) {
+// The votes of a device stay expected while it does not vote. Without our pvecm, no command removes
+// it, so this node takes on the votes of the missing ones instead.
+Step override_step(const Facts& facts) {
     const VoteFacts& votes = facts.votes;
     const NodeFacts* self = facts.find(facts.self);
-    if (self != nullptr && self->device != Device::kVotes && votes.present <= votes.device) {
-        return facts.has_pvecm ? std::vector<Step>{{facts.self, "pvecm qdevice remove -yes"}}
-                               : std::vector<Step>{};
+    if (self == nullptr || self->device == Device::kVotes || votes.present > votes.device) {
+        return expect_votes(facts, facts.self, votes.present);
     }
-    return {expect_votes(facts, facts.self, votes.present)};
+    if (facts.has_pvecm) {
+        return {facts.self, "pvecm qdevice remove"};
+    }
+    const std::int64_t wanted = std::max(votes.expected - votes.device, votes.device + 1);
+    return {facts.self,
+            "corosync-quorumtool -v " + std::to_string(self->votes + wanted - votes.present)};
+}
+
+// A member that runs another file may have its votes from there.
+void check_node_votes(const Facts& facts, Findings& found) {
+    const NodeFacts* self = facts.find(facts.self);
+    if (self == nullptr || has(found, Cause::kRivalConfig)) {
+        return;
+    }
+    Findings changed;
+    std::int64_t after_reload = facts.votes.present;
+    for (const NodeFacts& node : facts.nodes) {
+        if (node.unlisted_votes != 0 && node.version == self->version) {
+            after_reload -= node.unlisted_votes;
+            merge(changed,
+                  {.cause = node.unlisted_votes > 0 ? Cause::kVotesRaised : Cause::kVotesChanged,
+                   .nodes = {node.id},
+                   .variant = "node",
+                   .readings = {{node.id, node.votes, node.votes - node.unlisted_votes}}});
+        }
+    }
+    if (!changed.empty() && 2 * after_reload > facts.votes.configured) {
+        changed.front().remedy = {{facts.self, "corosync-cfgtool -R"}};
+    }
+    found.insert(found.end(), changed.begin(), changed.end());
 }
 
 Nodes absent_keepers(const Facts& facts) {
@@ -63,6 +92,9 @@ void check_votes(const Facts& facts, Findings& found) {
                          .variant = "configured",
                          .readings = {{facts.self, votes.configured, votes.listed}}});
     }
+    const std::size_t known = found.size();
+    check_node_votes(facts, found);
+    const bool explained = found.size() > known;
     // Members raise a lower number by joining.
     const std::int64_t usual = std::max(votes.configured, votes.listed);
     if (votes.expected < votes.configured && !facts.absent().empty()) {
@@ -75,7 +107,7 @@ void check_votes(const Facts& facts, Findings& found) {
                          .others = behind ? keepers : facts.absent(),
                          .variant = behind ? "keeper" : "",
                          .readings = {reading}});
-    } else if (votes.configured != 0 && votes.expected > usual && !votes.tracking) {
+    } else if (votes.configured != 0 && votes.expected > usual && !votes.tracking && !explained) {
         const std::int64_t lowest = std::max(usual, votes.present);
         Finding finding{.cause = Cause::kVotesRaised, .nodes = {facts.self}, .readings = {reading}};
         if (lowest < votes.expected) {
@@ -119,7 +151,7 @@ void check_quorum(const Facts& facts, Findings& found) {
             finding.variant = "no-votes";
         } else if (missing_may_be_off(facts, found)) {
             name_nodes_to_start(facts, finding);
-            finding.remedy = override_steps(facts);
+            finding.remedy = {override_step(facts)};
         } else if (facts.missing().empty() && facts.votes.listed != 0 &&
                    facts.votes.expected > facts.votes.listed) {
             finding.variant = "votes";
@@ -128,8 +160,9 @@ void check_quorum(const Facts& facts, Findings& found) {
         }
         found.push_back(finding);
     }
-    check_device(facts, found);
+    // In this order, since corosync-qdevice with ffsplit exits while an even number is expected.
     check_votes(facts, found);
+    check_device(facts, found);
 }
 
 }  // namespace health

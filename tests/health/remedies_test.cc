@@ -98,6 +98,27 @@ TEST(Remedies, AnEditDoesNotReplaceTheClustersDeletedFile) {
     EXPECT_TRUE(problems_of(facts).ends_with("file_missing/shared-config 1"));
 }
 
+TEST(Remedies, NoOverrideIsOfferedAgainstALostDevice) {
+    Facts facts = without_last(cluster_of(3, 2));
+    facts.replicas.clear();
+    facts.nodes[0].device = facts.nodes[1].device = Device::kNoVote;
+    facts.votes.present = 2;
+    facts.votes.quorate = false;
+    const std::string rest = "; silent 3; qdevice_no_vote 12";
+    EXPECT_EQ(problems_of(facts), "no_quorum/missing 1!: 1 pvecm qdevice remove" + rest);
+    facts.has_pvecm = false;
+    EXPECT_EQ(problems_of(facts), "no_quorum/missing 1!: 1 corosync-quorumtool -v 2" + rest);
+}
+
+TEST(Remedies, ExtraVotesAreTakenBackOnlyIfQuorumStays) {
+    Facts facts = cluster_of(3);
+    facts.nodes[0].votes = 2;
+    facts.nodes[0].unlisted_votes = 1;
+    facts.votes.present = facts.votes.expected = 4;
+    EXPECT_EQ(problems_of(facts), "votes_raised/node 1: 1 corosync-cfgtool -R");
+    EXPECT_EQ(problems_of(without_last(without_last(facts))), "silent 23; votes_raised/node 1");
+}
+
 TEST(Remedies, LeavingIsNeverUnconditionalWhenAWrongFileCanBeTheCause) {
     EXPECT_TRUE(problem_of(Cause::kRemoved, "stopped").condition.starts_with("Only if"));
     EXPECT_TRUE(problem_of(Cause::kReadOnly, "unlisted").condition.starts_with("Only if"));

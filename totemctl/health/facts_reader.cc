@@ -192,6 +192,9 @@ class FactsReader {
         }
         for (const Member& member : view.members) {
             ::health::NodeFacts& node = nodes[member.id];
+            if (view.votequorum && node.id == member.id) {
+                node.unlisted_votes = std::int64_t{member.votes} - node.votes;
+            }
             node.id = member.id;
             node.address = member.addresses.empty() ? node.address : member.addresses.front();
             node.votes = view.votequorum ? member.votes : node.votes;
@@ -268,7 +271,7 @@ class FactsReader {
                age_of(totem::process::fatal_error_path("/run/corosync.pid")) >= 0;
     }
 
-    // A provider that was added to the file takes effect only at a restart.
+    // A provider that was added to the file, or dropped, changes only at a restart.
     void read_host_config() {
         using Provider = ::health::ConfigFacts::Provider;
         ::health::ConfigFacts& config = facts_->config;
@@ -294,6 +297,8 @@ class FactsReader {
         if (facts_->ring == Presence::kRunning && !facts_->votes.counted) {
             const Provider without = missing_provider(file_) ? Provider::kMissing : Provider::kFine;
             config.provider = file_.quorum.provider.empty() ? without : Provider::kNeedsRestart;
+        } else if (facts_->votes.counted && loaded_.config && file_.quorum.provider.empty()) {
+            config.provider = Provider::kEndsAtRestart;
         }
     }
 

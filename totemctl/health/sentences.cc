@@ -5,6 +5,7 @@
 #include <sstream>
 #include <utility>
 
+#include "health/checks.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/files_text.h"
 
@@ -328,7 +329,9 @@ std::string Sentences::quorum() const {
     }
     const View& view = *snapshot.ring.view;
     std::string text = name(view.self) + (view.quorate ? " has quorum" : " has no quorum");
-    if (view.votequorum) {
+    if (has(snapshot.health.problems, Cause::kNoQuorumProvider)) {
+        text = name(view.self) + " counts no votes";
+    } else if (view.votequorum) {
         text += ": " + std::to_string(view.sums.total) + " of " + votes_text(view.sums.expected) +
                 " present, " + std::to_string(view.sums.threshold) + " needed";
     }

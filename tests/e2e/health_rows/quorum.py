@@ -27,6 +27,22 @@ def expected_votes_raised(t):
     t.lab.pvecm(3, "expected", "5")
 
 
+@row({2: "votes_raised/node", 1: "votes_raised/node"})
+def a_survivor_has_given_itself_a_vote(t):
+    power_off(t, 2, 3)
+    t.lab.wait_members([1], 20, quorate=False)
+    t.lab.succeed(1, "corosync-quorumtool", "-v", "2")
+    t.assertIsNone(t.expect(1, "votes_raised/node")["remedy"], "a reload would cost quorum")
+    boot(t, 2, 3)
+    t.lab.wait_members(t.nodes, 30)
+    t.assertEqual(t.expect(3, "votes_raised/node")["readings"], ["Votes of node1: 2 in force, 1 configured."])
+
+
+@row({1: "votes_changed/node"})
+def a_vote_was_taken_away(t):
+    t.lab.succeed(3, "corosync-quorumtool", "-v", "0")
+
+
 @row({1: "low_redundancy/fewer", 2: "low_redundancy/fewer"}, remedy=False, count=5)
 def one_of_five_is_off(t):
     power_off(t, 5)
