@@ -226,6 +226,21 @@ class Device(changes.ChangeTest):
             lab.pvecm(1, "qdevice", "remove")
         self.assert_no_device([1])
 
+    def test_two_survivors_get_rid_of_a_dead_device(self):
+        lab = self.start(3)
+        changes.install_device_programs(lab)
+        changes.start_arbiter(lab, 3)
+        lab.pvecm(1, "qdevice", "setup", "10.99.0.3", "-force")
+        lab.stop_daemons(3, ["corosync-qnetd", "corosync-qdevic", "totemd", "cfsd"], "KILL")
+        lab.wait_members([1, 2], 90, quorate=False)
+        self.assertIn("If node3 is off", self.refused(1, "qdevice", "remove"))
+        self.assertTrue(killed_at(lab, 1, "rmdir", 1, "qdevice", "remove", "-yes"))
+        lab.pvecm(1, "qdevice", "remove", "-yes")
+        self.assert_no_device([1, 2])
+        changes.start_arbiter(lab, 3)
+        lab.start_daemons(3)
+        self.assert_one_cluster([1, 2, 3])
+
     def test_setup_and_removal_are_killed_after_each_step(self):
         lab = self.start(2, spare=1)
         changes.install_device_programs(lab)
