@@ -33,14 +33,13 @@ void StatusValues::on(const StatusEvent& event) {
             node.store = event.store;
             return;
         case StatusEvent::Kind::kGone:
-            for (auto& [key, history] : node.values) {
-                history.push_back(written);
-            }
+            node.written_keys.clear();
             node.store = nullptr;
             node.metrics.clear();
             node.logged.clear();
             return;
         case StatusEvent::Kind::kValueSet:
+            node.written_keys.emplace(event.key);
             node.values[std::string(event.key)].push_back(std::move(written));
             return;
         case StatusEvent::Kind::kMetricSet:
@@ -65,9 +64,6 @@ void StatusValues::on(const StatusEvent& event) {
 
 void StatusValues::check_copy(const Where& where, std::uint32_t owner, const std::string& key,
                               const std::string& data) {
-    if (data.empty()) {
-        return;
-    }
     const std::vector<Written>& history = nodes_.at(owner).values[key];
     std::size_t& place = nodes_.at(where.node).seen[{owner, key}];
     while (place < history.size() && history[place].data != data) {
@@ -114,7 +110,7 @@ void StatusValues::check_values(const Where& where, std::uint32_t owner, Instant
     const auto& copies = nodes_[where.node].store->values.others();
     const auto copy = copies.find(id_of(owner));
     for (const auto& [key, history] : nodes_[owner].values) {
-        if (history.empty() || history.back().at > due) {
+        if (!nodes_[owner].written_keys.contains(key) || history.back().at > due) {
             continue;
         }
         const std::string_view expected = history.back().data;

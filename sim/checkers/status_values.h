@@ -1,11 +1,13 @@
 // S16: a copy of a status value is one that its owner has set, and never goes back. Once the ring
 // has settled, every member has the newest values, metrics and log entries of every other one, and
-// no value that its owner has removed or lost in a restart.
+// no value that its owner has removed. A copy goes only by such a removal, so it outlives a restart
+// of its owner, who then no longer knows what it wrote before.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,6 +36,7 @@ class StatusValues : public Checker {
         // Every value that each key has had, in all incarnations.
         std::map<std::string, std::vector<Written>> values;
         // Of this incarnation.
+        std::set<std::string> written_keys;
         std::map<std::string, Written> metrics;
         std::vector<Written> logged;
         // By owner and key: the place in the owner's `values` of the last copy that it had.

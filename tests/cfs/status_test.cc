@@ -40,15 +40,15 @@ TEST(StatusValues, OnlyTheNewestIsSentAndRemovalsComeFirst) {
     set_value(values, "b", "1");
     set_value(values, "a", "1");
     set_value(values, "b", "2");
-    set_value(values, "never sent", "1");
-    set_value(values, "never sent", "");
-    EXPECT_EQ(unsent_values(values), "b=2 a=1 ");
+    set_value(values, "inherited", "");
+    EXPECT_EQ(unsent_values(values), "inherited= b=2 a=1 ");
+    set_value(values, "inherited", "");
     set_value(values, "a", "1");
     set_value(values, "c", "1");
     set_value(values, "b", "");
     EXPECT_EQ(unsent_values(values), "b= c=1 ");
     values.resend_all();
-    EXPECT_EQ(unsent_values(values), "a=1 c=1 ");
+    EXPECT_EQ(unsent_values(values), "b= inherited= a=1 c=1 ");
 }
 
 TEST(StatusValues, AreBoundedInNumberAndBytes) {
@@ -58,15 +58,18 @@ TEST(StatusValues, AreBoundedInNumberAndBytes) {
         many.receive(kOther, {std::to_string(i), "x"});
     }
     EXPECT_EQ(many.set("more", "x"), Errno::kNoSpace);
-    many.receive(kOther, {"more", "x"});
+    EXPECT_FALSE(many.receive(kOther, {"more", "x"}));
+    EXPECT_TRUE(many.receive(kOther, {"more", ""}));
     EXPECT_EQ(many.others().at(kOther).keys(), kStatusKeysMax);
     set_value(many, "0", "changed");
     set_value(many, "1", "");
+    EXPECT_TRUE(many.resends_removals());
     for (std::size_t i = 0; i < 3 * kStatusKeysMax; ++i) {
         set_value(many, "short-lived " + std::to_string(i), "x");
         set_value(many, "short-lived " + std::to_string(i), "");
     }
     EXPECT_LE(many.own().table().size(), 2 * kStatusKeysMax);
+    EXPECT_FALSE(many.resends_removals());
 
     StatusValues large;
     const std::string largest(kStatusValueBytesMax, 'x');

@@ -235,12 +235,64 @@ class ThreeNodes(api_lab.ApiTest):
         self.root[2](pve2.set_status("tasklist", b"[2]\0"))
         self.start(3)
         self.lab.run(3, "test", "!", "-e", "/run/pve-cluster/cfs-restart-flag")
+        owner = self.connect(3)
+        owner(pve2.set_status("kv/new", b"1"))
+        self.wait_reply(self.www[1], pve2.get_status("kv/new", "node3"), (0, b"1"))
+        self.assertEqual(self.www[1](pve2.get_status("tasklist", "node3")), (0, b"[]\0"))
+        owner(pve2.set_status("tasklist", b""))
         self.wait_reply(self.www[1], pve2.get_status("tasklist", "node3"), (ENOENT, b""))
         back = self.connect(3, WWW)
         self.wait_reply(back, pve2.get_status("tasklist", "node1"), (0, b"[]\0"))
         self.wait_reply(back, pve2.get_status("tasklist", "node2"), (0, b"[2]\0"))
         self.wait_reply(back, METRICS, (0, self.dump))
         wait_for("the whole log", lambda: back.messages() == ["starting cluster log"] + log, 15)
+
+    @harness.long_only
+    def test_values_from_before_a_restart_make_room_for_new_ones(self):
+        self.ring([OURS] * 2)
+        one, two = self.connect(1), self.connect(2)
+        count = 0
+        while two(pve2.set_status("kv/%d" % count, b"1")) == OK:
+            count += 1
+        self.wait_reply(one, pve2.get_status("kv/%d" % (count - 1), "node2"), (0, b"1"))
+        self.stop(2)
+        self.start(2)
+        self.connect(2)(pve2.set_status("kv/new", b"1"))
+        self.wait_reply(one, pve2.get_status("kv/new", "node2"), (0, b"1"))
+
+    @harness.long_only
+    def test_removals_cross_a_cut_to_release_0_8_and_values_survive_its_upgrade(self):
+        self.ring([OURS] * 3)
+        self.stop(3)
+        self.lab.programs[3] = harness.released("07e6ad37")
+        self.start(3)
+        clients = {node: self.connect(node) for node in (1, 3)}
+
+        def publish(key, data):
+            for client in clients.values():
+                self.assertEqual(client(pve2.set_status(key, data)), OK)
+
+        def expect(key, reply):
+            self.wait_reply(clients[1], pve2.get_status(key, "node3"), reply)
+            self.wait_reply(clients[3], pve2.get_status(key, "node1"), reply)
+        publish("kv/stays", b"1")
+        publish("kv/goes", b"1")
+        expect("kv/goes", (0, b"1"))
+        self.lab.lab("partition", "1,2", "3")
+        self.lab.wait_members([3], 15, quorate=False)
+        self.lab.wait_members([1, 2], 15)
+        publish("kv/goes", b"")
+        self.lab.lab("heal")
+        expect("kv/goes", (ENOENT, b""))
+        expect("kv/stays", (0, b"1"))
+        self.assertNotIn("ignoring a status message", self.log(3))
+        self.stop(3)
+        del self.lab.programs[3]
+        self.start(3)
+        clients[3] = self.connect(3)
+        publish("kv/new", b"1")
+        expect("kv/new", (0, b"1"))
+        expect("kv/stays", (0, b"1"))
 
     @harness.long_only
     def test_a_partition_needs_no_quorum_and_is_merged(self):

@@ -39,6 +39,14 @@ echo >>/run/reads
 ! rm /run/stale || set -- --admindir=/root/saved "$@"
 exec /usr/bin/dpkg "$@"
 """
+# As pve-manager, which reloads pvestatd on this trigger.
+INTERESTED_PACKAGE = r"""
+mkdir -p /tmp/manager/DEBIAN; cd /tmp/manager/DEBIAN
+printf '%s: %s\n' Package manager Version 1 Architecture all Maintainer root Description stand-in >control
+echo interest-noawait pve-api-updates >triggers
+printf '#!/bin/sh\necho "$@" $(systemctl is-active cfsd) >>/run/triggered\n' >postinst; chmod +x postinst
+dpkg-deb -b /tmp/manager; dpkg -i /tmp/manager.deb
+"""
 KEPT = """
 sha256sum /etc/corosync/{corosync.conf,authkey} /etc/default/corosync
 ls -d /var/lib/corosync/ringid_* /var/log/corosync
@@ -57,6 +65,12 @@ def released_package():
 
 @harness.long_only
 class OneMachine(booted_machines.BootedTest):
+    def test_proxmox_is_told_to_reload_its_services_once_cfsd_runs(self):
+        lab = self.booted(1)
+        lab.shell(1, INTERESTED_PACKAGE)
+        lab.install()
+        self.assertEqual(lab.shell(1, "tail -n 1 /run/triggered").split(), ["triggered", "pve-api-updates", "active"])
+
     def test_install_create_purge(self):
         lab = self.booted(1)
         lab.install()

@@ -55,6 +55,20 @@ TEST_F(StatusHistory, AValueMayStayWhileItsNodeIsAway) { EXPECT_EQ(verdict(mask_
 TEST_F(StatusHistory, AValueOutlivesTheRestartOfItsNode) {
     send(0, StatusEvent::Kind::kGone);
     send(0, StatusEvent::Kind::kStarted);
+    EXPECT_EQ(verdict(), "");
+}
+
+TEST_F(StatusHistory, AValueIsLostInTheRestartOfItsNode) {
+    send(0, StatusEvent::Kind::kGone);
+    send(0, StatusEvent::Kind::kStarted);
+    copy("");
+    EXPECT_NE(verdict().find("is nothing, which was never set"), std::string::npos);
+}
+
+TEST_F(StatusHistory, AValueOutlivesItsRemovalAfterARestart) {
+    send(0, StatusEvent::Kind::kGone);
+    send(0, StatusEvent::Kind::kStarted);
+    send(0, StatusEvent::Kind::kValueSet, "");
     EXPECT_EQ(verdict(), "key of node 1 is \"new\" long after the heal, not nothing");
 }
 

@@ -1,5 +1,6 @@
 #include "cfs/core/status/status_member.h"
 
+#include <algorithm>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -15,6 +16,15 @@ namespace {
 
 bool is_for_cpg(const client::Action& action) {
     return std::visit([](const auto& each) { return each.door == client::Door::kCpg; }, action);
+}
+
+// In a message, it says that the sender resends its removals. It has the form of a request to no
+// node, which releases up to 0.8.0 ignore. They would drop a message with a new kind of record.
+constexpr ResendRequest kResendsRemovals{totem::kNoNode};
+
+bool promises_removals(const StatusRecord& record) {
+    const auto* request = std::get_if<ResendRequest>(&record);
+    return request != nullptr && request->node == kResendsRemovals.node;
 }
 
 }  // namespace
@@ -78,9 +88,8 @@ void StatusMember::on_membership(const client::Membership& change) {
     }
     std::erase_if(to_ask_, [this](NodeId node) { return !others_.contains(node); });
     for (const NodeId node : others_) {
-        // It may have removed values while it was away, and will send only those that it has.
-        if (!stayed.contains(node) && !TOTEM_MUTANT(status_outlives_node)) {
-            store_->values.forget(node);
+        if (!stayed.contains(node)) {
+            joined_.insert(node);
         }
         if (!stayed.contains(node) && !TOTEM_MUTANT(status_joiner_does_not_ask)) {
             to_ask_.insert(node);
@@ -105,9 +114,12 @@ void StatusMember::on_message(totem::Instant now, const client::Message& message
         out.ignored.push_back({sender, records.error()});
         return;
     }
+    if (joined_.erase(sender) != 0 && std::ranges::none_of(*records, promises_removals)) {
+        store_->values.forget(sender);  // it may have removed some while it was away
+    }
     for (const StatusRecord& record : *records) {
         if (const auto* update = std::get_if<ValueUpdate>(&record)) {
-            store_->values.receive(sender, *update);
+            on_value(sender, *update);
         } else if (const auto* sample = std::get_if<MetricSample>(&record)) {
             store_->metrics.receive(now, sender, *sample);
         } else if (const auto* entry = std::get_if<LogEntry>(&record)) {
@@ -115,6 +127,14 @@ void StatusMember::on_message(totem::Instant now, const client::Message& message
         } else if (std::get<ResendRequest>(record).node == client_.self().node) {
             resend_all();
         }
+    }
+}
+
+// Values from before the owner's restarts must not keep its present ones out of a full copy.
+void StatusMember::on_value(NodeId owner, const ValueUpdate& update) {
+    if (!store_->values.receive(owner, update)) {
+        store_->values.forget(owner);
+        to_ask_.insert(owner);
     }
 }
 
@@ -144,6 +164,9 @@ std::vector<std::byte> StatusMember::next_message(totem::Instant now) {
         append(store_->metrics.take_unsent(now));
         append(store_->log.take_unsent(log_start));
     } while (message.size() > size_before && message.size() < kStatusMessageBytes);
+    if (!message.empty() && store_->values.resends_removals()) {
+        append_record(kResendsRemovals, message);
+    }
     return message;
 }
 

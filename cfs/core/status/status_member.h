@@ -4,8 +4,8 @@
 // does not know it is not in it. A member
 //  - sends what has changed, one small message at a time, so that it never fills the ring's queue
 //    ahead of a write;
-//  - forgets the values of a node that leaves;
-//  - asks a node that it sees joining to send its values, its metrics and the log again.
+//  - asks a node that it sees joining to send its values, removals, metrics and the log again;
+//  - first forgets that node's values if it cannot resend its removals.
 //
 // The host keeps the contract of totem/client/group_client.h.
 #pragma once
@@ -55,6 +55,7 @@ class StatusMember {
     void drive(totem::Instant now, const totem::client::Input& input, StatusEffects& out);
     void on_membership(const totem::client::Membership& change);
     void on_message(totem::Instant now, const totem::client::Message& message, StatusEffects& out);
+    void on_value(NodeId owner, const ValueUpdate& update);
     void on_expelled();
     void resend_all();
     [[nodiscard]] std::vector<std::byte> next_message(totem::Instant now);
@@ -63,6 +64,7 @@ class StatusMember {
     totem::client::GroupClient client_;
     std::set<NodeId> others_;  // the other nodes in the group
     std::set<NodeId> to_ask_;  // those of them that have not been sent a ResendRequest yet
+    std::set<NodeId> joined_;  // nodes from which no message has come since they joined
     bool in_flight_ = false;   // a message was sent and has not been delivered here
 };
 

@@ -40,21 +40,29 @@ Errno StatusValues::set(const std::string& key, std::string_view data) {
         return Errno::kFileTooBig;
     }
     const std::string_view old = own_.get(key);
-    if (old == data) {
+    // Other members may have a value from before a restart, so removing an absent key counts.
+    if (data.empty() ? tombstones_.contains(key) : old == data) {
         return Errno::kOk;
     }
-    if ((old.empty() && own_.keys() == kStatusKeysMax) ||
+    if ((old.empty() && !data.empty() && own_.keys() == kStatusKeysMax) ||
         own_.bytes() - old.size() + data.size() > kStatusBytesMax) {
         return Errno::kNoSpace;
     }
     own_.put(key, data);
     if (!data.empty()) {
+        tombstones_.erase(key);
         removed_.remove(key);
         changed_.add(key);
         return Errno::kOk;
     }
     changed_.remove(key);
-    if (sent_.contains(key) && !TOTEM_MUTANT(status_removal_unsent)) {
+    if (tombstones_.size() < kStatusKeysMax) {
+        tombstones_.insert(key);
+    } else {
+        resends_removals_ = false;
+    }
+    if ((tombstones_.contains(key) || sent_.contains(key)) &&
+        !TOTEM_MUTANT(status_removal_unsent)) {
         removed_.add(key);
     }
     return Errno::kOk;
@@ -73,6 +81,11 @@ std::optional<ValueUpdate> StatusValues::take_unsent() {
 }
 
 void StatusValues::resend_all() {
+    for (const std::string& key : tombstones_) {
+        if (!TOTEM_MUTANT(status_outlives_node)) {
+            removed_.add(key);
+        }
+    }
     for (const auto& [key, value] : own_.table()) {
         if (!value.data.empty()) {
             changed_.add(key);
@@ -80,11 +93,13 @@ void StatusValues::resend_all() {
     }
 }
 
-void StatusValues::receive(NodeId owner, const ValueUpdate& update) {
+bool StatusValues::receive(NodeId owner, const ValueUpdate& update) {
     NodeValues& values = others_[owner];
-    if (values.keys() < kStatusKeysMax || !values.get(update.key).empty()) {
-        values.put(update.key, update.data);
+    if (values.keys() == kStatusKeysMax && !update.data.empty() && values.get(update.key).empty()) {
+        return false;
     }
+    values.put(update.key, update.data);
+    return true;
 }
 
 void StatusValues::forget(NodeId owner) {

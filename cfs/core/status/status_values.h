@@ -1,7 +1,8 @@
 // StatusValues: the key-value pairs that each node publishes about itself.
 //
 // Only its owner changes a value. This node keeps its own values, and a copy of those of every
-// other member. The copy stays when that node leaves, and is fetched anew when it returns.
+// other member. A copy stays until its owner changes or removes the value, even if the owner
+// restarts: Proxmox's pvestatd publishes some values only once.
 #pragma once
 
 #include <cstddef>
@@ -64,12 +65,14 @@ class StatusValues {
     [[nodiscard]] Errno set(const std::string& key, std::string_view data);
     [[nodiscard]] const NodeValues& own() const noexcept { return own_; }
 
-    // The next change for the other members. Removals come first, so that a copy never has more
-    // than kStatusKeysMax keys.
+    // The next change for the other members. Removals come first, so that they make room in a copy.
     [[nodiscard]] std::optional<ValueUpdate> take_unsent();
     void resend_all();
+    // Whether resend_all() covers every key that was removed since this daemon started.
+    [[nodiscard]] bool resends_removals() const noexcept { return resends_removals_; }
 
-    void receive(NodeId owner, const ValueUpdate& update);
+    // False: the copy has kStatusKeysMax other keys, and is unchanged.
+    bool receive(NodeId owner, const ValueUpdate& update);
     void forget(NodeId owner);
     [[nodiscard]] const std::map<NodeId, NodeValues>& others() const noexcept { return others_; }
 
@@ -78,7 +81,9 @@ class StatusValues {
     std::map<NodeId, NodeValues> others_;
     UnsentKeys changed_;
     UnsentKeys removed_;
-    std::set<std::string> sent_;  // the keys that another member may have
+    std::set<std::string> sent_;        // the keys of which this daemon has sent a value
+    std::set<std::string> tombstones_;  // removed keys, at most kStatusKeysMax
+    bool resends_removals_ = true;
 };
 
 }  // namespace cfs
