@@ -15,6 +15,7 @@
 #include "cfs/core/config/config_file.h"
 #include "cfs/core/replica/promise_record.h"
 #include "cfs/daemon/alerts/disk_name.h"
+#include "cfs/daemon/alerts/long_path_alert.h"
 #include "cfs/daemon/alerts/node_directories.h"
 #include "cfs/daemon/file_group.h"
 #include "cfs/daemon/instants.h"
@@ -361,6 +362,7 @@ void Daemon::start_host_files() {
             local_config_->poll(*tree, last);
         }
         directories->check(*published_);
+        check_path_lengths(*tree, published_->alerts());
         config_db_->poll(clock_now(), *tree, last);
     });
 }

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "cfs/core/tree/long_paths.h"
 #include "cfs/fuse/move_guard.h"
 #include "cfs/fuse/views.h"
 
@@ -30,6 +31,17 @@ Change in_oldest_format(const TreeView& view, const Move& move) {
     return Rename{move.parent, move.name, move.new_parent, move.new_name};
 }
 
+// A path that is too long already may be shortened in several steps.
+bool makes_overlong_path(const TreeView& view, const Move& move) {
+    const EntryRef source = view.child(move.parent, move.name);
+    if (!source || !source->is_directory()) {
+        return false;
+    }
+    const std::size_t bytes = path_bytes(view, move.new_parent, move.new_name);
+    return bytes > path_bytes(view, move.parent, move.name) &&
+           overlong_below(view, source->inode, bytes);
+}
+
 }  // namespace
 
 // False, and nothing is answered, when the inode is stale. It counts as known before it is read,
@@ -54,7 +66,10 @@ void NameRequests::lookup(fuse_req_t request, Place place) {
         const ViewRef view = context_.inodes.view();
         const EntryRef child = view->child(from_kernel(place.parent), place.name);
         if (!child) {
-            const bool too_long = place.name.size() > view->limits().name_bytes_max;
+            // The kernel looks each new name up first, so this refuses every way to create it.
+            const bool too_long =
+                place.name.size() > view->limits().name_bytes_max ||
+                path_bytes(*view, from_kernel(place.parent), place.name) > kTreePathBytesMax;
             fuse_reply_err(request, too_long ? ENAMETOOLONG : ENOENT);
             return;
         }
@@ -124,6 +139,8 @@ void NameRequests::rename(fuse_req_t request, Place from, Place to, unsigned fla
         fuse_reply_err(request, EINVAL);
     } else if (is_virtual(from)) {
         fuse_reply_err(request, EACCES);
+    } else if (makes_overlong_path(*view, move)) {
+        fuse_reply_err(request, ENAMETOOLONG);
     } else if (const auto harm = harm_of_move(*view, move)) {
         context_.submitter.refuse(request, move, ENOTEMPTY, *harm);
     } else {

@@ -1,0 +1,68 @@
+#!/usr/bin/env python3
+"""Paths in /etc/pve at and beyond the 4096 bytes that a backup can hold."""
+
+import unittest
+
+import files
+import harness
+from harness import OURS, wait_for
+
+# Leaves the script in a directory whose path has 4020 bytes below /etc/pve.
+DESCEND = """
+import errno, os
+os.chdir('/etc/pve')
+for name in ['top'] + ['ä' * 125] * 16:
+    os.mkdir(name)
+    os.chdir(name)
+"""
+
+AT_THE_LIMIT = """
+def refused(call, *words):
+    try:
+        call(*words)
+    except OSError as error:
+        return error.errno == errno.ENAMETOOLONG
+open('f' * 75, 'w').close()
+os.mkdir('d' * 75)
+assert refused(os.mkdir, 'x' * 76)
+assert refused(os.mknod, 'x' * 76)
+assert refused(open, 'x' * 76, 'w')
+assert refused(open, 'x' * 75 + '.tmp.%d' % os.getpid(), 'x')
+assert refused(os.rename, 'f' * 75, 'x' * 76)
+assert refused(os.rename, '/etc/pve/top', '/etc/pve/top2')
+os.rename('/etc/pve/top', '/etc/pve/t')
+os.rename('/etc/pve/t', '/etc/pve/top')
+"""
+
+
+class LongPaths(files.FilesTest):
+    def is_reported(self):
+        return "path_too_long" in self.pvecm(1, "health", "-json", check=False)
+
+    def test_the_longest_path_can_be_backed_up(self):
+        self.ring([OURS], quorum="files_follow_quorum: yes")
+        self.lab.run(1, "python3", "-c", DESCEND + AT_THE_LIMIT)
+        self.pvecm(1, "backup", "/run/backup")
+        self.assertFalse(self.is_reported())
+
+    @harness.long_only
+    def test_a_longer_path_from_release_0_8_is_named_and_can_be_shortened_or_removed(self):
+        self.ring([OURS] * 2, token=3000)
+        self.stop(2)
+        self.lab.programs[2] = harness.released("07e6ad37")
+        self.start(2)
+        for number, remedy in enumerate(("rm -r top", "mv top to; mv to t")):
+            self.wait_writable([1, 2])
+            self.lab.run(2, "python3", "-c", DESCEND + "open('x' * 77, 'w').close()")
+            self.stop(1)
+            self.start(1)
+            self.wait_writable([1, 2])
+            wait_for("the problem", self.is_reported, 20)
+            self.assertIn("/etc/pve/top/", self.pvecm(1, "explain", check=False))
+            self.in_mount(1, remedy)
+            wait_for("its end", lambda: not self.is_reported(), 20)
+            self.pvecm(1, "backup", "/run/backup%d" % number)
+
+
+if __name__ == "__main__":
+    unittest.main()
