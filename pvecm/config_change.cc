@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "totem/config/abridge.h"
 #include "totem/host/config_check.h"
 #include "totem/host/history.h"
 #include "totem/net/packet_seal.h"
@@ -227,7 +228,7 @@ std::string ConfigChange::start_from(const std::string& text, const std::string&
 std::string ConfigChange::objections(const std::string& text) const {
     std::string lines;
     for (const auto& problem :
-         examine_successor(*context_, host_text_, text, file_name_).problems) {
+         abridged(examine_successor(*context_, host_text_, text, file_name_).problems)) {
         lines += (lines.empty() ? "" : "\n") + to_string(problem);
     }
     return lines;

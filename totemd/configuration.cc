@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "totem/config/abridge.h"
 #include "totem/config/examine.h"
 #include "totem/config/knet.h"
 #include "totem/config/load.h"
@@ -146,13 +147,13 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
     config::Verdict verdict = config::examine(std::move(loaded), facts, options);
     std::vector<std::string> warnings = std::move(unread);
     std::ranges::transform(
-        verdict.warnings, std::back_inserter(warnings),
+        abridged(verdict.warnings), std::back_inserter(warnings),
         [](const config::Warning& warning) { return config::to_string(warning); });
     if (!verdict.config || !verdict.resolved) {
         ConfigurationErrors errors;
         errors.exit_code = config::exit_code(verdict.problems);
         errors.warnings = std::move(warnings);
-        for (const config::Problem& problem : verdict.problems) {
+        for (const config::Problem& problem : abridged(verdict.problems)) {
             errors.lines.push_back(config::to_string(problem));
             std::ranges::copy(problem.lines_to_add, std::back_inserter(errors.lines));
         }

@@ -4,6 +4,8 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 
+#include "totem/config/abridge.h"
+
 namespace pvecm {
 
 namespace {
@@ -69,13 +71,13 @@ std::string report_text(const ConfigReport& report, bool json) {
         return report_json(report);
     }
     std::string text;
-    for (const auto& problem : report.review.problems) {
+    for (const auto& problem : abridged(report.review.problems)) {
         text += to_string(problem) + '\n';
         for (const std::string& line : problem.lines_to_add) {
             text += line + '\n';
         }
     }
-    for (const auto& warning : report.review.warnings) {
+    for (const auto& warning : abridged(report.review.warnings)) {
         text += "warning: " + to_string(warning) + '\n';
     }
     for (const Difference& one : report.review.comparison.differences) {

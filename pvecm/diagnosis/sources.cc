@@ -4,6 +4,7 @@
 
 #include "pvecm/config_change.h"
 #include "pvecm/membership/node_list.h"
+#include "totem/config/abridge.h"
 
 namespace pvecm {
 
@@ -34,8 +35,8 @@ totemctl::health::Sources sources_of(Context& context) {
     sources.ring_runs = [&context] { return context.daemons.is_running(Daemon::kRing); };
     sources.objections = [&context](const std::string& present, const std::string& next) {
         std::string lines;
-        for (const auto& problem :
-             examine_successor(context, present, next, context.shared_config_path).problems) {
+        for (const auto& problem : abridged(
+                 examine_successor(context, present, next, context.shared_config_path).problems)) {
             lines += to_string(problem) + '\n';
         }
         return lines;

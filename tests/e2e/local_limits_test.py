@@ -43,6 +43,23 @@ class OneMachine(machines.MachinesTest):
         lab.wait_writable([1])
         self.assertIn("quorate_cfs", lab.tool(1, "corosync-cpgtool"))
 
+    def test_a_huge_configuration_gets_a_short_answer(self):
+        lab = self.lab
+        nodes = "nodelist {\n" + "node {\n}\n" * 20_000 + "}\n"
+        for extra, wanted in (("x\n" * 7_000_000, "6999980 more errors"),
+                              ("abc: 1\n" * 2_000_000, "at most 50000 keys and sections"),
+                              ("a {\n}\n" * 2_000_000, "at most 50000 keys and sections"),
+                              ("totem {\n" + "join: x\n" * 1000 + "}\n", "980 more errors"),
+                              ("".join("key%d: 1\n" % i for i in range(1000)), "980 more warnings"),
+                              (nodes, "more than the 384")):
+            lab.write(1, "/run/huge.conf", lab.conf() + extra)
+            for command in ("totemd -t -c", "pvecm config check"):
+                with self.subTest(wanted, command=command):
+                    status, out, err = lab.attempt(1, "bash", "-c", "ulimit -v 1000000; %s /run/huge.conf" % command)
+                    self.assertIn(status, (0,) if "warnings" in wanted else (1, 8, 255), err[-500:])
+                    self.assertLess(len((out + err).splitlines()), 30)
+                    self.assertIn(wanted, out + err)
+
     def test_roots_corosync_is_used_also_with_ipc_over_sockets(self):
         lab = self.lab
         lab.write(1, machines.CONF, lab.conf().replace("system {", "system {\n qb_ipc_type: socket"))

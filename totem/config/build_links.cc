@@ -27,10 +27,15 @@ void check_nodes(const ClusterConfig& config, Report& report) {
                   "Nodeid " + std::to_string(node.nodeid) + " appears twice in corosync.conf");
         }
     }
+}
+
+// The surplus is dropped, since later checks look up each node's name and compare all pairs.
+void limit_nodes(ClusterConfig& config, Report& report) {
     if (config.nodes.size() > kProcessorsMax) {
-        wrong(report, config.nodes[kProcessorsMax].line,
+        wrong(report, config.nodes.front().line,  // so that it precedes the errors of single nodes
               std::to_string(config.nodes.size()) + " nodes are more than the " +
                   std::to_string(kProcessorsMax) + " that a ring can have");
+        config.nodes.resize(kProcessorsMax);
     }
 }
 
@@ -108,6 +113,7 @@ ClusterConfig build_config(const FlatConfig& flat, History history, Report& repo
     config.totem = build_totem(flat, history, report);
     config.nodes = build_nodes(flat);
     take_members(config);
+    limit_nodes(config, report);
     config.networks = networks_in_use(config);
     config.quorum = build_quorum(flat);
     config.logging = build_logging(flat, report);

@@ -320,9 +320,8 @@ void Flattener::logging_daemon(const Item& item) {
 
 void Flattener::subsystem(const Item& item, const std::string& name) {
     const auto stored = "logging.logger_subsys." + name;
-    auto& known = flat_.subsystems;
-    if (std::find(known.begin(), known.end(), name) == known.end()) {
-        known.push_back(name);
+    if (!flat_.has(stored + ".subsys")) {
+        flat_.subsystems.push_back(name);
     }
     lines(item, {"logging.logger_subsys", stored});
 }

@@ -1,6 +1,7 @@
 #include "totem/config/review.h"
 
-#include <algorithm>
+#include <set>
+#include <string_view>
 
 namespace totem::config {
 
@@ -19,10 +20,12 @@ Verdict examine_for_cluster(const Candidate& file, ResolveOptions options) {
 
 std::vector<Problem> new_problems(const std::vector<Problem>& wanted,
                                   const std::vector<Problem>& present) {
+    std::set<std::string_view> known;
+    for (const Problem& problem : present) {
+        known.insert(problem.text);
+    }
     std::vector<Problem> fresh = wanted;
-    std::erase_if(fresh, [&](const Problem& problem) {
-        return std::ranges::find(present, problem.text, &Problem::text) != present.end();
-    });
+    std::erase_if(fresh, [&](const Problem& problem) { return known.contains(problem.text); });
     return fresh;
 }
 

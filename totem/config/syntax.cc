@@ -3,11 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/config/abridge.h"
 #include "totem/config/encoding.h"
 
 namespace totem::config {
 
 namespace {
+
+// Bounds the memory and the time of all later steps. The largest ring needs about 6,000.
+constexpr std::size_t kItemsMax = 50'000;
 
 // corosync drops colons behind a section's name: "quorum: {" opens section quorum.
 std::string_view section_name(std::string_view text) {
@@ -29,11 +33,13 @@ class Reader {
     void open(std::string_view name);
     void close();
     void key(std::string_view line, std::size_t colon);
-    void torn(std::string text) {
+    void torn(std::string_view text) {
         whole_ = false;
-        wrong(std::move(text));
+        wrong(text);
     }
-    void wrong(std::string text) { report_.problem(Stage::kParser, line_, std::move(text)); }
+    void wrong(std::string_view text);
+    // Counts a key or section. False: there are too many to keep it.
+    [[nodiscard]] bool count_item();
 
     Report& report_;
     bool whole_ = true;
@@ -42,7 +48,25 @@ class Reader {
     std::string path_;        // of the innermost section, with a '.' behind every name
     std::vector<std::size_t> path_sizes_;
     std::size_t ignored_depth_ = 0;  // sections opened inside one that cannot be kept
+    std::size_t items_ = 0;
+    std::size_t errors_ = 0;
+    Problem first_unlisted_;  // valid with more than kListedMax errors
 };
+
+void Reader::wrong(std::string_view text) {
+    if (++errors_ <= kListedMax) {
+        report_.problem(Stage::kParser, line_, std::string{text});
+    } else if (errors_ == kListedMax + 1) {
+        first_unlisted_ = {Stage::kParser, report_.file(), line_, std::string{text}};
+    }
+}
+
+bool Reader::count_item() {
+    if (++items_ == kItemsMax + 1) {
+        wrong("a file may have at most " + std::to_string(kItemsMax) + " keys and sections");
+    }
+    return items_ <= kItemsMax;
+}
 
 void Reader::take(std::string_view raw) {
     ++line_;
@@ -79,7 +103,7 @@ void Reader::open(std::string_view name) {
     if (too_long && ignored_depth_ == 0) {
         torn("Start of section makes total cmap path too long");
     }
-    if (ignored_depth_ > 0 || name.empty() || too_long) {
+    if (ignored_depth_ > 0 || name.empty() || too_long || !count_item()) {
         ++ignored_depth_;
         return;
     }
@@ -120,6 +144,9 @@ void Reader::key(std::string_view line, std::size_t colon) {
               "\" into icmap, returned error is CS_ERR_NAME_TOO_LONG");
         return;
     }
+    if (!count_item()) {
+        return;
+    }
     open_.back().items.push_back({.name = std::string{name},
                                   .value = std::string{trim(line.substr(colon + 1))},
                                   .line = line_,
@@ -129,6 +156,13 @@ void Reader::key(std::string_view line, std::size_t colon) {
 Tree Reader::finish() {
     if (open_.size() > 1 || ignored_depth_ > 0) {
         torn("Missing closing brace");
+    }
+    if (errors_ > kListedMax) {
+        const std::size_t more = errors_ - kListedMax;
+        report_.problem(more == 1 ? first_unlisted_ : count_from(first_unlisted_, more));
+    }
+    if (errors_ > kListedMax || items_ > kItemsMax) {
+        return {{.section = true}, false};  // this is hardly a configuration, so nothing is added
     }
     ignored_depth_ = 0;
     while (open_.size() > 1) {
