@@ -181,6 +181,11 @@ Step copy_shared_file(const Facts& facts) {
 
 void check_config(const Facts& facts, Findings& found) {
     check_provider(facts, found);
+    if (!facts.config.changed_in_map.empty()) {
+        found.push_back({.cause = Cause::kRuntimeSettings,
+                         .nodes = {facts.self},
+                         .readings = {{.text = facts.config.changed_in_map}}});
+    }
     prefer_shared_file(facts, found);
     if (!is_removed(facts, found) && !check_installed(facts, found)) {
         check_loaded(facts, found);

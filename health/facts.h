@@ -105,7 +105,8 @@ struct ConfigFacts {
     bool edited_here = false;    // then: the host's file was written later
     // Why this host cannot use cfsd's file, or its own if the ring daemon is down.
     std::string objection{};
-    Millis unchanged_for = 0;  // both files
+    Millis unchanged_for = 0;      // both files
+    std::string changed_in_map{};  // names of settings that the ring daemon has from a client
 };
 
 struct DiskFacts {

@@ -7,7 +7,7 @@ quorate_shell(totem_daemon_lib
     reloader.cc report/resource_monitor.cc state/ring_number_memo.cc report/ring_watch.cc services.cc slow_work.cc report/statistics.cc
     ipc_services.cc shared_buffers.cc state/disk_thread.cc state/config_sync.cc state/host_facts.cc
     fetched_config.cc rejoin_agent.cc report/rejoin_text.cc
-    knet_setup.cc report/knet_statistics.cc
+    map_settings.cc knet_setup.cc report/knet_statistics.cc
     diagnosis_agent.cc state/records_store.cc report/timers_text.cc report/knet_paths.cc start_check.cc
     DEPENDS totem_config totem_core health_core totem_doors totem_group totem_host totem_ipc totem_knet_transport totem_net totem_process reconfig_rejoin totem_seal
         votequorum_core votequorum_doors Boost::headers)
@@ -19,4 +19,4 @@ foreach(target totem_daemon_lib totemd)
     target_compile_definitions(${target} PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 endforeach()
 quorate_cold(totem_daemon_lib
-    "configuration|fetched_config|options|preflight|start_check|report/[a-z]*_(text|report)|state/host_facts")
+    "configuration|fetched_config|map_settings|options|preflight|start_check|report/[a-z]*_(text|report)|state/host_facts")

@@ -67,22 +67,9 @@ std::vector<std::string> add_uidgid_files(const std::string& path, config::LoadR
 }
 
 // Several daemons on one host may have the same file.
-void move_below(const std::string& root, config::ClusterConfig& cluster) {
-    const auto move = [&root](std::string& path) {
-        if (!path.empty() && !root.empty()) {
-            path.insert(0, path.front() == '/' ? root : root + '/');
-        }
-    };
-    move(cluster.totem.keyfile);
-    move(cluster.system.state_dir);
-    const auto move_log = [&move](config::LogTarget& target) {
-        if (target.logfile) {
-            move(*target.logfile);
-        }
-    };
-    move_log(cluster.logging.target);
-    for (config::LogSubsystem& subsystem : cluster.logging.subsystems) {
-        move_log(subsystem.target);
+void move_below(const std::string& root, std::string& path) {
+    if (!path.empty() && !root.empty()) {
+        path.insert(0, path.front() == '/' ? root : root + '/');
     }
 }
 
@@ -112,6 +99,18 @@ Result<net::SecretBytes, std::string> key_material(const config::ClusterConfig& 
 }
 
 }  // namespace
+
+void move_logs_below(const std::string& root, config::LoggingConfig& logging) {
+    const auto move_log = [&root](config::LogTarget& target) {
+        if (target.logfile) {
+            move_below(root, *target.logfile);
+        }
+    };
+    move_log(logging.target);
+    for (config::LogSubsystem& subsystem : logging.subsystems) {
+        move_log(subsystem.target);
+    }
+}
 
 Result<Configuration, ConfigurationErrors> load_configuration(const ConfigurationSource& source) {
     const auto text = process::read_file(source.path);
@@ -159,7 +158,9 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
         }
         return Unexpected{std::move(errors)};
     }
-    move_below(source.root, *verdict.config);
+    move_below(source.root, verdict.config->totem.keyfile);
+    move_below(source.root, verdict.config->system.state_dir);
+    move_logs_below(source.root, verdict.config->logging);
     return Configuration{std::move(*verdict.config), std::move(*verdict.resolved),
                          std::move(facts),           options,
                          std::move(warnings),        text};

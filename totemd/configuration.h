@@ -66,6 +66,9 @@ struct ConfigurationSource {
 [[nodiscard]] Result<Configuration, ConfigurationErrors> load_configuration(
     const ConfigurationSource& source, const std::string& text);
 
+// Puts ConfigurationSource::root before the paths of the log files.
+void move_logs_below(const std::string& root, config::LoggingConfig& logging);
+
 struct Reloaded {
     Configuration configuration;
     std::optional<net::ClusterKey> key;  // of a sealed ring

@@ -152,17 +152,17 @@ std::optional<Failure> Daemon::open() {
 
 std::optional<Failure> Daemon::open_link() {
     say(Severity::kNotice, "TOTEM", transport_text(configuration_.resolved.transport));
-    Reloaded first{configuration_, std::nullopt, {}};
+    net::KnetCrypto first;
     if (configuration_.knet()) {
         auto crypto = knet_crypto(configuration_.cluster, command_line_.key_path());
         if (!crypto) {
             return Failure{crypto.error(), kExitConfiguration};
         }
-        first.knet_crypto = std::move(*crypto);
+        first = std::move(*crypto);
     } else if (seal_) {
         say(Severity::kNotice, "TOTEM", "secauth: on: every frame is sealed (libsodium AEAD)");
     }
-    if (std::string error = change_links(first); !error.empty()) {
+    if (std::string error = change_links(configuration_, &first); !error.empty()) {
         return Failure{std::move(error), kExitTotem};
     }
     use_links({});

@@ -30,6 +30,7 @@
 #include "totemd/driver.h"
 #include "totemd/duplicate_id_watch.h"
 #include "totemd/knet_setup.h"
+#include "totemd/map_settings.h"
 #include "totemd/options.h"
 #include "totemd/rejoin_agent.h"
 #include "totemd/reloader.h"
@@ -116,8 +117,12 @@ class Daemon final : private DriverListener {
     [[nodiscard]] bool reload_waits(const Configuration& next);
     void finish_reload(std::uint32_t token, Reloader::Outcome& outcome);
     // Returns why the links of a reload cannot be used; empty: they are in use now.
-    [[nodiscard]] std::string change_links(const Reloaded& fresh);
+    // Without `crypto`, knet keeps its keys.
+    [[nodiscard]] std::string change_links(const Configuration& next,
+                                           const net::KnetCrypto* crypto);
     void apply(Reloaded fresh);
+    [[nodiscard]] std::string apply_settings(Configuration next);
+    void run_with(Configuration next);
     void use_keys();
     // Tells the link layer of the links that are open; `before`: those of the last configuration.
     void use_links(const std::vector<config::ResolvedLink>& before);
@@ -179,6 +184,8 @@ class Daemon final : private DriverListener {
     RejoinAgent rejoin_{
         {io_, transport_, link_, services_, configuration_, command_line_, log_, diagnosis_},
         [this](const Installed& installed) { on_installed(installed); }};
+    MapSettings settings_{{io_, services_.map(), configuration_, reloader_.source(), log_},
+                          std::bind_front(&Daemon::apply_settings, this)};
     bool restarted_ = false;
     bool restart_ = false;  // once it has stopped
     bool stopping_ = false;

@@ -260,7 +260,8 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
         }
     }
     if (outcome) {  // last of what can fail, since it cannot be undone
-        if (const std::string error = change_links(*outcome); !error.empty()) {
+        const std::string error = change_links(outcome->configuration, &outcome->knet_crypto);
+        if (!error.empty()) {
             outcome = Unexpected{ConfigurationErrors{{error}, {}}};
         }
     }
@@ -280,15 +281,16 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
     reply(token, outcome ? kDone : kInvalid);
 }
 
-std::string Daemon::change_links(const Reloaded& fresh) {
-    std::vector<net::LinkConfig> links = rejoin_.links(fresh.configuration.resolved);
-    const config::Key* offload = fresh.configuration.cluster.find("totem.udp_offload");
+std::string Daemon::change_links(const Configuration& next, const net::KnetCrypto* crypto) {
+    std::vector<net::LinkConfig> links = rejoin_.links(next.resolved);
+    const config::Key* offload = next.cluster.find("totem.udp_offload");
     for (net::LinkConfig& link : links) {
         link.offload = offload == nullptr || offload->text == "yes";
     }
     if (configuration_.knet()) {
-        return knet_.configure(fresh.configuration, fresh.knet_crypto, std::move(links),
-                               driver_.link_listener());
+        return crypto != nullptr
+                   ? knet_.configure(next, *crypto, std::move(links), driver_.link_listener())
+                   : knet_.configure(next, std::move(links), driver_.link_listener());
     }
     const auto error = link_.configure(links, driver_.link_listener(), seal_.get());
     return error ? error->text : "";
@@ -337,7 +339,31 @@ void Daemon::apply(Reloaded fresh) {
     for (const std::string& notice : fresh.notices) {
         say(Severity::kNotice, "CFG", notice);
     }
-    const auto before = std::exchange(configuration_, std::move(fresh.configuration)).resolved;
+    run_with(std::move(fresh.configuration));
+    if (seal_ && fresh.key) {
+        seal_->set_nodes(node_ids(configuration_.resolved));
+        keys_.add(std::move(*fresh.key));
+        services_.change_key(keys_.newest());
+    }
+    rejoin_.configure();
+    settings_.on_reload();
+}
+
+std::string Daemon::apply_settings(Configuration next) {
+    std::string error = stopping_ ? "totemd is stopping" : change_links(next, nullptr);
+    if (!error.empty()) {
+        return error;
+    }
+    // A new timer or log level must not end votes that an administrator has set by hand.
+    if (next.cluster.quorum != configuration_.cluster.quorum) {
+        services_.change_votes(next);
+    }
+    run_with(std::move(next));
+    return {};
+}
+
+void Daemon::run_with(Configuration next) {
+    const auto before = std::exchange(configuration_, std::move(next)).resolved;
     tell_of_peers(before.nodes);
     log_.configure(configuration_.cluster.logging,
                    when_logs_are_open([this](const std::string& problem) {
@@ -346,12 +372,6 @@ void Daemon::apply(Reloaded fresh) {
                        }
                    }));
     use_links(before.links);
-    if (seal_ && fresh.key) {
-        seal_->set_nodes(node_ids(configuration_.resolved));
-        keys_.add(std::move(*fresh.key));
-        services_.change_key(keys_.newest());
-    }
-    rejoin_.configure();
     ring_watch_.configure(configuration_.resolved.timers);
     driver_.input(Input(Reconfigure{configuration_.resolved.ring}));
 }

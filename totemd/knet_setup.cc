@@ -33,12 +33,8 @@ std::string KnetSetup::configure(const Configuration& configuration, const net::
     if (starts) {
         transport_.use_keys(key.cipher, nullptr);
     }
-    const config::KnetConfig& options = configuration.cluster.totem.knet;
-    knet::Config core = knet_config(configuration);
-    core.compression = net::KnetCompression::number_of(options.compression_model).value_or(0);
-    if (const auto error = transport_.configure(
-            {std::move(links), std::move(core), options.compression_level}, listener)) {
-        return error->text;
+    if (std::string error = configure(configuration, std::move(links), listener); !error.empty()) {
+        return error;
     }
     configured_ = group::KeyName{static_cast<std::uint32_t>(crypto.id)};
     keys_.insert_or_assign(configured_, key);
@@ -49,6 +45,18 @@ std::string KnetSetup::configure(const Configuration& configuration, const net::
     log_->write(process::Severity::kInfo, "TOTEM", "totemknet initialized with " + key.algorithms);
     services_->start_with_key(configured_, group::KeyRotation::Peers::kMayBeCorosync);
     show_key_ids();
+    return {};
+}
+
+std::string KnetSetup::configure(const Configuration& configuration,
+                                 std::vector<net::LinkConfig> links, net::LinkListener& listener) {
+    const config::KnetConfig& options = configuration.cluster.totem.knet;
+    knet::Config core = knet_config(configuration);
+    core.compression = net::KnetCompression::number_of(options.compression_model).value_or(0);
+    if (const auto error = transport_.configure(
+            {std::move(links), std::move(core), options.compression_level}, listener)) {
+        return error->text;
+    }
     return {};
 }
 

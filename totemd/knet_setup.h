@@ -38,6 +38,10 @@ class KnetSetup {
                                         const net::KnetCrypto& crypto,
                                         std::vector<net::LinkConfig> links,
                                         net::LinkListener& listener);
+    // The same with the keys as they are.
+    [[nodiscard]] std::string configure(const Configuration& configuration,
+                                        std::vector<net::LinkConfig> links,
+                                        net::LinkListener& listener);
     // Puts the keys of Services::keys() in force.
     void use_keys();
 

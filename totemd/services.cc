@@ -12,6 +12,7 @@
 
 #include "totem/config/quorum_check.h"
 #include "totem/group/capabilities.h"
+#include "totemd/map_settings.h"
 #include "totemd/service_names.h"
 
 namespace totem::daemon {
@@ -21,24 +22,6 @@ using group::CmapValue;
 using group::ServiceId;
 
 namespace {
-
-CmapValue to_value(const config::Key& key) {
-    switch (key.type) {
-        case config::KeyType::kU8:
-            return CmapValue::u8(static_cast<std::uint8_t>(key.number));
-        case config::KeyType::kU16:
-            return CmapValue::u16(static_cast<std::uint16_t>(key.number));
-        case config::KeyType::kI32:
-            return CmapValue::i32(static_cast<std::int32_t>(key.number));
-        case config::KeyType::kU32:
-            return CmapValue::u32(static_cast<std::uint32_t>(key.number));
-        case config::KeyType::kU64:
-            return CmapValue::u64(key.number);
-        case config::KeyType::kString:
-            break;
-    }
-    return CmapValue::text(key.text);
-}
 
 // "4711" of "uidgid.uid.4711" or "uidgid.config.uid.4711", by what stands before the number.
 std::optional<std::uint32_t> id_behind(std::string_view key, std::string_view word) {
@@ -422,7 +405,7 @@ void Services::reload(const Configuration* fresh, std::uint32_t error) {
         replace_keys(*fresh);
         cmap_.set_facts(cluster_facts(*fresh));
         cfg_.set_facts(cluster_facts(*fresh));
-        new_options_ = vote_options(*fresh);
+        change_votes(*fresh);
         reloaded_ = true;
         shown_votes_.reset();
     }

@@ -83,6 +83,11 @@ class Services {
     // for clients (cs_error_t); without a configuration only that is noted.
     void reload(const Configuration* fresh, std::uint32_t error);
 
+    // Only the quorum options of a reload. Takes a HostReply step.
+    void change_votes(const Configuration& configuration) {
+        new_options_ = votes() ? std::optional(vote_options(configuration)) : std::nullopt;
+    }
+
     // The name of the key that a sealed ring is joined with; later the one of the configuration.
     void start_with_key(group::KeyName key, group::KeyRotation::Peers peers) {
         cfg_.start_with_key(key, peers);

@@ -18,6 +18,7 @@ quorate_lab_test(e2e_real_networks ${CMAKE_CURRENT_SOURCE_DIR}/real_networks_tes
 quorate_lab_test(e2e_networks ${CMAKE_CURRENT_SOURCE_DIR}/networks_test.py)
 quorate_lab_test(e2e_failover ${CMAKE_CURRENT_SOURCE_DIR}/failover_test.py)
 quorate_lab_test(e2e_lease ${CMAKE_CURRENT_SOURCE_DIR}/lease_test.py)
+quorate_lab_test(e2e_map_settings ${CMAKE_CURRENT_SOURCE_DIR}/map_settings_test.py)
 quorate_lab_test(e2e_long_paths ${CMAKE_CURRENT_SOURCE_DIR}/long_paths_test.py)
 quorate_lab_test(e2e_patience ${CMAKE_CURRENT_SOURCE_DIR}/patience_test.py)
 quorate_lab_test(e2e_rejoin ${CMAKE_CURRENT_SOURCE_DIR}/rejoin_test.py)

@@ -124,6 +124,19 @@ class Full(LeaseTest):
         self.begin_with_files(**KNET)
         self.only_sends_then_only_receives()
 
+    def test_grants_hold_when_cmapctl_shortens_the_token(self):
+        self.begin_with_files(**KNET)
+        for node in self.lab.nodes():
+            self.lab.tool(node, "corosync-cmapctl", "-s", "totem.token", "u32", "10000", check=True)
+        self.lab.wait_log(3, "detection time of 10000 ms")
+        self.pause(3, 4)
+        moment = timeline.silence(self.lab, 3)
+        for node in (1, 2):
+            self.lab.tool(node, "corosync-cmapctl", "-s", "totem.token", "u32", "1000", check=True)
+        timeline.quorate_ring(self.lab, [1, 2], moment, 40)
+        self.assert_read_only_after_a_write_elsewhere(3)
+        self.assert_one_side()
+
     def test_a_one_way_cut_with_multicast(self):
         self.begin_with_files(transport="udp")
         self.only_sends_then_only_receives()

@@ -9,6 +9,7 @@ quorate_core(totem_config
     encoding.cc
     examine.cc
     flatten.cc
+    live_keys.cc
     load.cc
     local_node.cc
     misplaced.cc

@@ -202,6 +202,9 @@ CmapStore::Status CmapStore::set(std::string_view key, CmapValue value) {
     if (after > before && bytes_ - before + after > kBytesMax) {
         return Status::kFull;
     }
+    if (check_ && !check_(key, &value)) {
+        return Status::kBadValue;
+    }
     set_internal(key, std::move(value));
     return Status::kOk;
 }
@@ -210,11 +213,13 @@ CmapStore::Status CmapStore::erase(std::string_view key) {
     if (is_read_only(key)) {
         return Status::kReadOnly;
     }
-    const auto at = values_.find(key);
-    if (at == values_.end()) {
+    if (find(key) == nullptr) {
         return Status::kNoKey;
     }
-    erase_at(at);
+    if (check_ && !check_(key, nullptr)) {
+        return Status::kBadValue;
+    }
+    erase_internal(key);
     return Status::kOk;
 }
 
@@ -235,8 +240,7 @@ CmapStore::Status CmapStore::adjust(std::string_view key, std::int32_t step) {
     std::memcpy(&sum, changed.bytes.data(), changed.bytes.size());
     sum += static_cast<std::uint64_t>(std::int64_t{step});
     std::memcpy(changed.bytes.data(), &sum, changed.bytes.size());
-    set_internal(key, std::move(changed));
-    return Status::kOk;
+    return set(key, std::move(changed));
 }
 
 // ---- reading

@@ -10,11 +10,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "totem/group/service.h"
@@ -108,6 +110,10 @@ class CmapStore {
     [[nodiscard]] Status erase(std::string_view key);
     // Adds to an integer, wrapping within its type.
     [[nodiscard]] Status adjust(std::string_view key, std::int32_t step);
+    // Asked last before a client's change; false refuses it as kBadValue. `value` is null for a
+    // removal. The check may correct the value, and change the store.
+    using Check = std::function<bool(std::string_view key, CmapValue* value)>;
+    void set_check(Check check) { check_ = std::move(check); }
 
     // ---- reading
     // ------------------------------------------------------------------------------------
@@ -172,6 +178,7 @@ class CmapStore {
     [[nodiscard]] static std::size_t cost(std::string_view key, const CmapValue& value) noexcept;
 
     Values values_;
+    Check check_;
     std::size_t bytes_ = 0;
     std::uint64_t changes_ = 0;
     std::vector<Listener> listeners_;

@@ -6,6 +6,8 @@
 #include <set>
 #include <string_view>
 
+#include "totem/core/setting_keys.h"
+
 namespace totemctl {
 
 std::string content(const MapValue& value) {
@@ -73,7 +75,10 @@ std::optional<std::uint32_t> Map::number(const std::string& key) const {
 
 std::string Map::text(const std::string& key) const {
     MapValue value;
-    const bool found = get(key, value) == CS_OK && value.type == CMAP_VALUETYPE_STRING;
+    const bool in_force = totem::in_writable_section(key) &&
+                          get(std::string(totem::kInForcePrefix) + key, value) == CS_OK;
+    const bool found =
+        (in_force || get(key, value) == CS_OK) && value.type == CMAP_VALUETYPE_STRING;
     return found ? content(value) : std::string{};
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "totem/core/setting_keys.h"
 #include "totemctl/engine/map.h"
 
 namespace totemctl {
@@ -40,6 +41,10 @@ totem::Result<MapKeys, DoorError> read_keys(const std::string& prefix) {
     std::vector<std::string> names;
     cs_error_t error = map.open(prefix.starts_with("stats.") ? CMAP_MAP_STATS : CMAP_MAP_ICMAP);
     error = error == CS_OK ? map.keys(prefix, names) : error;
+    std::vector<std::string> in_force;
+    if (error == CS_OK && totem::in_writable_section(prefix)) {
+        error = map.keys(std::string(totem::kInForcePrefix) + prefix, in_force);
+    }
     if (error != CS_OK) {
         return totem::Unexpected{
             DoorError{failed("Cannot read the CMAP service", error).text, true}};
@@ -48,6 +53,15 @@ totem::Result<MapKeys, DoorError> read_keys(const std::string& prefix) {
     for (const std::string& name : names) {
         if (MapValue value; map.get(name, value) == CS_OK) {
             found[name] = value_text(value);
+        }
+    }
+    for (const std::string& name : in_force) {
+        if (MapValue value; map.get(name, value) == CS_OK) {
+            const std::string setting = name.substr(totem::kInForcePrefix.size());
+            found.erase(setting);
+            if (const std::string text = value_text(value); !text.empty()) {
+                found[setting] = text;
+            }
         }
     }
     return found;

@@ -8,6 +8,7 @@
 #include "totem/config/load.h"
 #include "totem/config/misplaced.h"
 #include "totem/config/quorum_check.h"
+#include "totem/core/setting_keys.h"
 #include "totem/host/boot.h"
 #include "totem/host/config_file.h"
 #include "totem/host/example_config.h"
@@ -276,6 +277,7 @@ class FactsReader {
         using Provider = ::health::ConfigFacts::Provider;
         ::health::ConfigFacts& config = facts_->config;
         config.path = sources_->config_path;
+        config.changed_in_map = key_text(keys(), totem::kChangedSettingsKey);
         config.state_directory = state_directory();
         config.backup_path = totem::host::backup_path(config.path, "cfsd");
         config.backup = version_in(text_or_empty(config.backup_path));

@@ -11,6 +11,7 @@
 
 #include "health/checks.h"
 #include "health/timeline.h"
+#include "totem/core/setting_keys.h"
 #include "totemctl/health/facts_reader.h"
 #include "totemctl/health/load.h"
 #include "totemctl/health/mount_probe.h"
@@ -49,7 +50,7 @@ RingAnswer ask_daemon(const Sources& sources, std::atomic<bool>& answered) {
     answered = true;
     RingAnswer answer{std::move(*view), {}, ask_for_records(sources)};
     for (const char* prefix : {"stats.srp.", "runtime.members.", "runtime.votequorum.", "quorum.",
-                               "nodelist.local_node_pos"}) {
+                               "nodelist.local_node_pos", totem::kChangedSettingsKey}) {
         answered = true;
         answer.keys.merge(sources.keys(prefix));
     }

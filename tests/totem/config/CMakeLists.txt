@@ -2,6 +2,7 @@
 quorate_test(totem_config_test
     files_test.cc
     fuzz_test.cc
+    live_keys_test.cc
     local_node_test.cc
     man_page_test.cc
     networks_test.cc
