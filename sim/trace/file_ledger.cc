@@ -232,7 +232,8 @@ void FileLedger::on(const FileApplied& event) {
     made.quorum = quorum;
     made.quorum.group = voters(quorum);
     made.overridden = overrides(event.where.node);
-    made.founded_by_override = made.parent == kRoot && empty_override_;
+    made.founded_by_override =
+        made.parent == kRoot ? empty_override_ : crosses_sides(event.where.node, made.parent);
     made.majority = !made.overridden || quorum.majority(quorum.group);
     const std::uint64_t ticket = ticket_of(record.kind, record.time);
     if (const auto wish = wishes_.find(ticket); wish != wishes_.end()) {
@@ -264,6 +265,24 @@ void FileLedger::on(const FileStored& event) {
         replica.promise = event.promise;
         empty_override_ |= replica.durable == kRoot && replica.promised_by.overrides();
         epochs_[event.promise] |= mask_of(event.where.node);
+        note_meeting(replica.quorum.group);
+    }
+}
+
+void FileLedger::note_meeting(NodeMask group) {
+    std::vector<Ref> states;
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        if ((group & mask_of(node)) != 0) {
+            states.push_back(replicas_[node].applied);
+        }
+    }
+    for (const Ref own : states) {
+        Step& last = steps_[static_cast<std::size_t>(own)];
+        const auto is_other_side = [&](Ref other) {
+            return !related(own, other) && parted_by_override(own, other);
+        };
+        last.met_other_side |=
+            !last.quorum.majority(group) && std::ranges::any_of(states, is_other_side);
     }
 }
 

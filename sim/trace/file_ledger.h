@@ -35,9 +35,12 @@ class FileLedger {
         bool write = false;         // a caller's successful operation, and not on a lock
         std::uint64_t version = 0;  // of the tree
         bool overridden = false;    // first applied under FileQuorum::overrides()
-        // The first of a history, after an override on an empty replica, which leaves no step
-        // itself.
+        // The first of a branch that exists only because of an override, which left no step on it:
+        // the override was on an empty replica, or see crosses_sides().
         bool founded_by_override = false;
+        // Its holder has met the other side of an override, in a group without a majority by
+        // `quorum`.
+        bool met_other_side = false;
         bool majority = false;  // first applied in a group that was a majority
         FileQuorum quorum{};    // of the replica that applied it first
         bool acknowledged = false;
@@ -143,7 +146,8 @@ class FileLedger {
     [[nodiscard]] Ref acknowledged_by(std::uint64_t epoch) const;
     // Whether `node`, in `state`, is on a side that is judged only when the sides meet.
     [[nodiscard]] bool may_go_on_without(std::uint32_t node, Ref state, Ref acknowledged) const {
-        return overrides(node) || parted_by_override(state, acknowledged);
+        return overrides(node) || parted_by_override(state, acknowledged) ||
+               crosses_sides(node, state);
     }
     [[nodiscard]] std::uint64_t acknowledged_epoch() const noexcept { return acknowledged_epoch_; }
     [[nodiscard]] std::uint64_t acknowledgements() const noexcept { return acknowledgements_; }
@@ -178,6 +182,13 @@ class FileLedger {
                               replicas_[other].promise > own.promise);
         }
         return later && own.from_image && own.quorum.majority(mask_of(node));
+    }
+    void note_meeting(NodeMask group);
+    // The node continues one side's state by the other side's votes. Its quorum need not include
+    // any node that has the first side's later writes.
+    [[nodiscard]] bool crosses_sides(std::uint32_t node, Ref state) const {
+        return step(state).met_other_side &&
+               !step(state).quorum.same_votes(replica(node).promised_by);
     }
     void trust_again(Ref settled);
 

@@ -83,6 +83,40 @@ TEST(FileSides, AMajorityYieldsOnlyAfterARestartAndToAHigherVersion) {
     }
 }
 
+// Node 1 has missed a write, and goes on with node 2, which may have written under an override.
+std::string verdict_without_a_write(bool overridden, bool other_votes) {
+    PartedCluster h;
+    ClusterConfig config;
+    const auto load = [&](std::uint32_t node, NodeMask listed) {
+        config.listed = listed;
+        const auto votes = static_cast<std::uint32_t>(count_of(listed));
+        FileVotes loaded{h.at(node), votes, votes};
+        loaded.config = &config;
+        h.publish(loaded);
+    };
+    if (overridden) {
+        h.write_alone(2, 2);
+    }
+    load(0, 0b011);
+    load(1, 0b011);
+    h.open(3, 0b011);
+    h.write(0, 0b011);
+    h.write(0, 0b001);
+    load(1, other_votes ? 0b111 : 0b011);
+    h.report(1, cfs::Obstacle::kExchange, {id_of(1), id_of(2)});
+    h.open(4, 0b110);
+    h.apply(1, h.ask(1));
+    EXPECT_EQ(h.property(), "");
+    h.settle(0b010);
+    return h.property();
+}
+
+TEST(FileSides, OnlyTheVotesOfAnOverridesOtherSideExcuseAStateThatIsBehind) {
+    EXPECT_EQ(verdict_without_a_write(true, true), "");
+    EXPECT_EQ(verdict_without_a_write(false, true), "S3");
+    EXPECT_EQ(verdict_without_a_write(true, false), "S3");
+}
+
 TEST(FileSides, TheHighestVersionDoesNotYieldToNodesThatHaveJustStarted) {
     for (const int bits : {0, 1, 2, 3}) {
         PartedCluster h;
