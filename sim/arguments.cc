@@ -254,7 +254,8 @@ void add_run(CLI::App& app, Arguments& arguments) {
     run.add_flag("--trace", request.trace, "print every event");
     run.add_flag("--hashes", request.hashes, "print the trace hash of every seed");
     run.add_flag("--counters", request.counters,
-                 "with random faults, also print rates, histograms and coverage");
+                 "print how often each property was checked; with random faults, also rates, "
+                 "histograms and coverage");
     add_ha_options(run, arguments.setup);
     add_output_options(run, arguments);
     run.get_option("--json")->excludes("--log", "--trace", "--counters");

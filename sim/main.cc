@@ -137,9 +137,6 @@ int run_seeds(const CLI::App& command, Arguments& arguments, const std::string& 
             return refuse(option + " needs a written scenario, not random faults or a seed file");
         }
     }
-    if (request.counters && !request.scenario.empty()) {
-        return refuse("--counters is for random faults, not for a seed file");
-    }
     request.layer = arguments.layer == "ring" ? sim::Layer::kRing : sim::Layer::kStack;
     if (const auto error = sim::request_error(request)) {
         return refuse(*error);

@@ -165,7 +165,7 @@ void add_peer_sections(const Sweep& sweep, std::vector<report::Section>& section
         if (cell.latency == sweep.question.latencies.front()) {
             sections.push_back({.heading = cell.name() + ", beside corosync and pmxcfs",
                                 .table = {{"round trip", "write p50", "on the model", "write p99",
-                                           "on the model", "longest gap", "on the model"},
+                                           "on the model", "longest gap", "the model resets"},
                                           {},
                                           0}});
         }
@@ -357,7 +357,7 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
         Cell& cell = sweep->cells[index / 2];
         if (index % 2 == 0) {
             cell.failover = failover_of(sweep->runs[index], seen);
-            cell.watchdog = {sweep->runs[index], seen};
+            cell.watchdog = {sweep->runs[index], seen, "the failure"};
             cell.peer = peer_service(seen, sweep->question.steady);
         } else if (seen.length > Duration{}) {
             cell.throughput = static_cast<double>(seen.messages.size()) / in_seconds(seen.length);

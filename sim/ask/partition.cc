@@ -280,7 +280,7 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
         if (index == 0) {
             add_picture(answer, first, seen);
         }
-        watchdogs.emplace_back(experiments[index], seen);
+        watchdogs.emplace_back(experiments[index], seen, "the cut");
     };
     if (auto error = run_all(experiments, jobs, take)) {
         return totem::Unexpected{std::move(*error)};

@@ -357,7 +357,7 @@ std::optional<std::string> try_candidates(Plan& plan, report::Answer& answer, un
         *results[index] = failover_of(experiments[index], seen);
         Candidate& candidate = index == 0 ? plan.present : plan.recommended;
         if (results[index] == &candidate.one) {
-            candidate.watchdog = {experiments[index], seen};
+            candidate.watchdog = {experiments[index], seen, "the failure"};
         }
         if (index == 0) {
             add_picture(answer, experiments[0], seen, "A failover with the present timeouts");

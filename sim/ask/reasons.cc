@@ -87,34 +87,36 @@ std::string moment_text(Duration at) {
     return std::to_string(tenths / 10) + '.' + std::to_string(tenths % 10) + " s";
 }
 
-std::string fault_text(const ReasonFault& fault, Duration reset) {
+std::string fault_text(const ReasonFault& fault, Duration reset, const TimeZero& zero) {
     const std::string times = fault.entries == 1 ? "" : ", " + counted(fault.entries, "time");
     if (fault.until == fault.from) {
-        return fault.text + times + ", at " + duration_text(fault.from);
+        return fault.text + times + ", at " + zero.text(fault.from);
     }
-    return fault.text + times + ", from " + duration_text(fault.from) +
-           (fault.until < reset ? " to " + duration_text(fault.until) : " on");
+    return fault.text + times + ", from " + zero.text(fault.from) +
+           (fault.until < reset ? " to " + zero.text(fault.until) : " on");
 }
 
-std::string faults_sentence(const Reason& reason) {
+std::string faults_sentence(const Reason& reason, const TimeZero& zero) {
     if (reason.faults.empty()) {
         return "No fault was active, so the cause lies in the links, the hardware or the load.";
     }
     std::string text;
     for (const ReasonFault& fault : reason.faults) {
-        text += (text.empty() ? "" : "; ") + fault_text(fault, reason.until);
+        text += (text.empty() ? "" : "; ") + fault_text(fault, reason.until, zero);
     }
     return (reason.faults_were_over ? "No fault was active. The last one before: "
                                     : "Active faults: ") +
            text + '.';
 }
 
-report::Section gap_section(const Cluster& cluster, std::uint32_t node, const Reason& reason) {
+report::Section gap_section(const Cluster& cluster, std::uint32_t node, const Reason& reason,
+                            const TimeZero& zero) {
     constexpr std::chrono::milliseconds kShown{500};
-    report::Section section{.heading = "Why " + cluster.nodes[node].name +
-                                       " did not renew its lock from " + moment_text(reason.from) +
-                                       " until its reset at " + moment_text(reason.until),
-                            .table = {{"cause", "for"}, {}, 1}};
+    report::Section section{
+        .heading = "Why " + cluster.nodes[node].name + " did not renew its lock from " +
+                   zero.text(reason.from, moment_text) + " until its reset at " +
+                   zero.text(reason.until, moment_text),
+        .table = {{"cause", "for"}, {}, 1}};
     for (const ReasonPart& part : reason.parts) {
         const CauseWords words = words_of(cluster, part);
         const std::string whose =
@@ -130,8 +132,17 @@ report::Section gap_section(const Cluster& cluster, std::uint32_t node, const Re
 
 }  // namespace
 
-ResetReasons::ResetReasons(const Cluster& cluster, const std::vector<Gap>& gaps)
-    : cluster_(&cluster) {
+std::string TimeZero::text(Duration moment, std::string (*length)(Duration)) const {
+    if (name.empty()) {
+        return length(moment);
+    }
+    const char* const order = moment < at ? " before " : " after ";
+    return moment == at ? name : length(std::chrono::abs(moment - at)) + order + name;
+}
+
+ResetReasons::ResetReasons(const Cluster& cluster, const std::vector<Gap>& gaps,
+                           const TimeZero& zero)
+    : cluster_(&cluster), zero_(&zero) {
     for (std::uint32_t node = 0; node < gaps.size(); ++node) {
         const Gap& gap = gaps[node];
         if (!gap.reason) {
@@ -168,9 +179,9 @@ std::vector<std::string> ResetReasons::sentences() const {
         }
         all.back() += long_timers_sentence(*cluster_, *group->reason);
         // Groups in a row that have the same faults share this sentence.
-        const std::string faults = faults_sentence(*group->reason);
+        const std::string faults = faults_sentence(*group->reason, *zero_);
         const auto next = std::next(group);
-        if (next == groups_.end() || faults_sentence(*next->reason) != faults) {
+        if (next == groups_.end() || faults_sentence(*next->reason, *zero_) != faults) {
             all.push_back(faults);
         }
     }
@@ -181,7 +192,7 @@ std::vector<report::Section> ResetReasons::sections() const {
     std::vector<report::Section> all;
     for (const Group& group : groups_) {
         if (group.reset) {
-            all.push_back(gap_section(*cluster_, group.nodes.front(), *group.reason));
+            all.push_back(gap_section(*cluster_, group.nodes.front(), *group.reason, *zero_));
         }
     }
     return all;

@@ -6,14 +6,25 @@
 
 #include "sim/ask/reply.h"
 #include "sim/experiment/gaps.h"
+#include "sim/scenario/units.h"
 
 namespace sim::ask {
+
+// The event from which an answer counts its times. Without a name, it is the start of the run.
+struct TimeZero {
+    Duration at{};
+    std::string name{};  // as in "the cut"
+
+    // As in "3 s before the cut", or without a name "7 s". `length` writes the number and its unit.
+    [[nodiscard]] std::string text(Duration moment,
+                                   std::string (*length)(Duration) = duration_text) const;
+};
 
 // Nodes whose gaps have the same main cause are explained together, by the first of them.
 class ResetReasons {
   public:
-    // Both must outlive it.
-    ResetReasons(const Cluster& cluster, const std::vector<Gap>& gaps);
+    // All must outlive it.
+    ResetReasons(const Cluster& cluster, const std::vector<Gap>& gaps, const TimeZero& zero);
 
     // For the verdict: the main cause of each group, and the faults that were active.
     [[nodiscard]] std::vector<std::string> sentences() const;
@@ -28,6 +39,7 @@ class ResetReasons {
     };
 
     const Cluster* cluster_;
+    const TimeZero* zero_;
     std::vector<Group> groups_;
 };
 

@@ -6,8 +6,6 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "sim/ask/picture.h"
-#include "sim/ask/reasons.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
 
@@ -29,11 +27,12 @@ NodeList nodes_whose(const std::vector<Gap>& gaps, bool (*test)(const Gap&)) {
     return nodes;
 }
 
-void add_gap_cells(const Gap& gap, std::vector<std::string>& row) {
+std::string reset_cell(const Gap& gap, const TimeZero& zero) {
+    if (gap.reset_at) {
+        return zero.text(*gap.reset_at) + (zero.name.empty() ? " into the run" : "");
+    }
     const char* const in_turn = gap.reset_follows ? "after the others" : "no";
-    const char* const later = gap.stuck ? "if this lasts" : in_turn;
-    row.push_back(duration_text(gap.longest));
-    row.push_back(gap.reset_at ? duration_text(*gap.reset_at) + " into the run" : later);
+    return gap.stuck ? "if this lasts" : in_turn;
 }
 
 void add_gap_fields(const Gap& gap, const std::string& prefix, Json& node) {
@@ -43,17 +42,6 @@ void add_gap_fields(const Gap& gap, const std::string& prefix, Json& node) {
     if (gap.reset_follows) {
         node[prefix + "reset_follows"] = true;
     }
-}
-
-std::map<NodeList, std::size_t> seeds_by_reset_nodes(const std::vector<WatchdogReport>& runs,
-                                                     std::vector<Gap> WatchdogReport::*gaps) {
-    std::map<NodeList, std::size_t> seeds;
-    for (const WatchdogReport& run : runs) {
-        if (!(run.*gaps).empty()) {
-            ++seeds[nodes_whose(run.*gaps, is_reset)];
-        }
-    }
-    return seeds;
 }
 
 }  // namespace
@@ -76,10 +64,14 @@ void add_ha_verdict(const std::vector<std::string>& sentences, bool resets,
                           sentences.end());
 }
 
-WatchdogReport::WatchdogReport(const Experiment& experiment, const Observation& seen)
+WatchdogReport::WatchdogReport(const Experiment& experiment, const Observation& seen,
+                               const std::string& first_fault)
     : cluster_(experiment.cluster),
       watchdog_(experiment.watchdog),
       ours_(gaps_of(experiment, seen)) {
+    if (!first_fault.empty() && !experiment.timeline.empty()) {
+        zero_ = {experiment.timeline.front().at, first_fault};
+    }
     if (seen.peer != nullptr) {
         peer_ = gaps_of(experiment, *seen.peer);
         comparison_ = compare_with_peer(experiment, seen);
@@ -102,7 +94,7 @@ void WatchdogReport::follow_resets(const Experiment& experiment, const Observati
 }
 
 std::vector<std::string> WatchdogReport::reasons() const {
-    return ResetReasons(cluster_, ours_).sentences();
+    return ResetReasons(cluster_, ours_, zero_).sentences();
 }
 
 NodeList WatchdogReport::reset_nodes() const { return nodes_whose(ours_, is_reset); }
@@ -110,26 +102,32 @@ NodeList WatchdogReport::peer_reset_nodes() const { return nodes_whose(peer_, is
 
 void WatchdogReport::compare_seeds(const std::vector<WatchdogReport>& runs,
                                    report::Answer& answer) {
-    for (const auto& [gaps, stack] :
-         {std::pair{&WatchdogReport::ours_, "Quorate"}, {&WatchdogReport::peer_, "the model"}}) {
-        const auto seeds = seeds_by_reset_nodes(runs, gaps);
-        if (seeds.size() < 2) {
-            continue;
+    std::map<NodeList, std::size_t> seeds;
+    std::size_t compared = 0;
+    std::size_t peer_resets = 0;
+    for (const WatchdogReport& run : runs) {
+        if (!run.ours_.empty()) {
+            ++seeds[run.reset_nodes()];
         }
+        compared += run.peer_.empty() ? 0U : 1U;
+        peer_resets += run.peer_reset_nodes().empty() ? 0U : 1U;
+    }
+    if (seeds.size() > 1) {
         std::string text;
         for (const auto& [nodes, count] : seeds) {
             text.append(text.empty() ? "" : "; ")
                 .append(nodes.empty() ? "no node" : runs.front().cluster_.describe(nodes))
                 .append(" with " + counted(count, "seed"));
         }
-        const bool ours = gaps == &WatchdogReport::ours_;
         // The verdict may so far be about a seed without a reset.
-        add_ha_verdict({"The verdict differs between seeds. On " + std::string(stack) +
-                        ", HA resets " + text + '.'},
-                       ours && answer.grade == report::Grade::kGood, answer);
-        if (ours) {
-            answer.grade = std::max(answer.grade, report::Grade::kWarning);
-        }
+        add_ha_verdict({"The verdict differs between seeds. On Quorate, HA resets " + text + '.'},
+                       answer.grade == report::Grade::kGood, answer);
+        answer.grade = std::max(answer.grade, report::Grade::kWarning);
+    }
+    if (peer_resets != 0 && peer_resets != compared) {
+        answer.verdict.push_back(
+            "The verdict differs between seeds. On the model, HA resets some node with " +
+            std::to_string(peer_resets) + " of " + counted(compared, "seed") + '.');
     }
 }
 
@@ -137,30 +135,40 @@ bool WatchdogReport::resets() const {
     return std::ranges::any_of(ours_, is_reset) || std::ranges::any_of(ours_, will_be_reset);
 }
 
-std::string WatchdogReport::cell_of(const std::vector<Gap>& gaps) const {
-    if (gaps.empty()) {
+std::string WatchdogReport::cell() const {
+    if (ours_.empty()) {
         return "-";
     }
-    const NodeList reset = nodes_whose(gaps, is_reset);
-    const NodeList stuck = nodes_whose(gaps, will_be_reset);
-    return duration_text(std::ranges::max(gaps, {}, &Gap::longest).longest) +
+    const NodeList reset = nodes_whose(ours_, is_reset);
+    const NodeList stuck = nodes_whose(ours_, will_be_reset);
+    return duration_text(std::ranges::max(ours_, {}, &Gap::longest).longest) +
            (reset.empty() ? "" : ", resets " + ids_of(cluster_, reset)) +
            (stuck.empty() ? "" : ", goes on for " + ids_of(cluster_, stuck));
 }
 
-std::string WatchdogReport::resets_text(const std::vector<Gap>& gaps) const {
-    const NodeList reset = nodes_whose(gaps, is_reset);
-    const NodeList stuck = nodes_whose(gaps, will_be_reset);
+std::string WatchdogReport::resets_text() const {
+    const NodeList reset = nodes_whose(ours_, is_reset);
+    const NodeList stuck = nodes_whose(ours_, will_be_reset);
     std::string text = reset.empty() ? "" : cluster_.describe(reset);
     if (!stuck.empty()) {
         text += (reset.empty() ? "" : ", and also ") + cluster_.describe(stuck) +
                 " if the state at the end lasts";
     }
-    if (const NodeList next = nodes_whose(gaps, is_reset_in_turn); !next.empty()) {
+    if (const NodeList next = nodes_whose(ours_, is_reset_in_turn); !next.empty()) {
         text += ". That would cost " + cluster_.describe(next) +
                 " the quorum to write, and so cause a reset there too";
     }
     return "would reset " + (text.empty() ? "no node" : text) + '.';
+}
+
+std::string WatchdogReport::peer_cell() const {
+    if (peer_.empty()) {
+        return "-";
+    }
+    if (std::ranges::any_of(peer_, is_reset)) {
+        return "some node";
+    }
+    return std::ranges::any_of(peer_, will_be_reset) ? "some node if this lasts" : "no node";
 }
 
 // Nodes with the same figures share a row.
@@ -168,11 +176,8 @@ report::Table WatchdogReport::table() const {
     std::vector<std::vector<std::string>> rows;
     std::vector<NodeList> groups;
     for (const std::uint32_t node : cluster_.everybody()) {
-        std::vector<std::string> row{""};
-        add_gap_cells(ours_[node], row);
-        if (!peer_.empty()) {
-            add_gap_cells(peer_[node], row);
-        }
+        std::vector<std::string> row{"", duration_text(ours_[node].longest),
+                                     reset_cell(ours_[node], zero_)};
         const auto place = static_cast<std::size_t>(std::ranges::find(rows, row) - rows.begin());
         if (place == rows.size()) {
             rows.push_back(std::move(row));
@@ -183,24 +188,7 @@ report::Table WatchdogReport::table() const {
     for (std::size_t place = 0; place < rows.size(); ++place) {
         rows[place].front() = cluster_.describe(groups[place]);
     }
-    std::vector<std::string> header{"nodes", "longest gap", "reset", "on corosync and pmxcfs",
-                                    "reset there"};
-    header.resize(rows.front().size());
-    return {std::move(header), std::move(rows), 1};
-}
-
-report::Plot WatchdogReport::plot() const {
-    report::Plot plot{.kind = report::Plot::Kind::kBars,
-                      .title = "Longest gap between HA's writes",
-                      .x_title = "seconds",
-                      .marks = {{in_seconds(watchdog_), "watchdog"}}};
-    for (const std::uint32_t node : cluster_.everybody()) {
-        const std::string& name = cluster_.nodes[node].name;
-        plot.series.push_back({name + ": Quorate", {{in_seconds(ours_[node].longest), 0}}, 0});
-        plot.series.push_back(
-            {name + ": corosync (model)", {{in_seconds(peer_[node].longest), 0}}, 5});
-    }
-    return plot;
+    return {{"nodes", "longest gap", "reset"}, std::move(rows), 1};
 }
 
 void WatchdogReport::add_to(report::Answer& answer) const {
@@ -212,7 +200,7 @@ void WatchdogReport::add_to(report::Answer& answer) const {
         .table = table()};
     std::vector<std::string> verdict = reasons();
     verdict.insert(verdict.begin(),
-                   "HA's watchdog of " + duration_text(watchdog_) + ' ' + resets_text(ours_));
+                   "HA's watchdog of " + duration_text(watchdog_) + ' ' + resets_text());
     // A round comes every 10 s, and a retry after 5 s.
     if (!resets() &&
         std::ranges::max(ours_, {}, &Gap::longest).longest + std::chrono::seconds{15} >=
@@ -223,17 +211,13 @@ void WatchdogReport::add_to(report::Answer& answer) const {
         answer.grade = std::max(answer.grade, report::Grade::kWarning);
     }
     if (!peer_.empty()) {
-        section.paragraphs = {"Of the load's writes, " + std::to_string(comparison_.failed_writes) +
-                                  " failed only on Quorate, and " +
-                                  std::to_string(comparison_.peer_failed_writes) +
-                                  " only on corosync and pmxcfs.",
-                              kPeerIsModel};
-        verdict.push_back("On the model of corosync and pmxcfs, it " + resets_text(peer_));
-        answer.plots.push_back(plot());
+        verdict.push_back("On the model of corosync and pmxcfs, HA would reset " + peer_cell() +
+                          '.');
+        verdict.emplace_back(kPeerIsModel);
     }
     add_ha_verdict(verdict, resets(), answer);
     answer.sections.push_back(std::move(section));
-    std::ranges::move(ResetReasons(cluster_, ours_).sections(),
+    std::ranges::move(ResetReasons(cluster_, ours_, zero_).sections(),
                       std::back_inserter(answer.sections));
 }
 

@@ -249,14 +249,17 @@ void note_late_faults(const Scenario& scenario) {
     }
 }
 
-// Prints the share of each property. Returns whether all are high enough.
+// Returns whether each property's share is high enough. The shares of a single seed say little, so
+// they are printed only on request.
 bool judge_shares(const Request& request, const Tally& tally) {
     const std::vector<std::string> missed = shortfalls(tally, request.floors);
     if (!request.on_seed) {
-        print(
-            "Checks that are counted (those of each frame and delivery are made, but not "
-            "counted):");
-        std::ranges::for_each(share_lines(tally), print);
+        if (request.counters || !request.floors.empty() || request.seeds > 1) {
+            print(
+                "Checks that are counted (those of each frame and delivery are made, but not "
+                "counted):");
+            std::ranges::for_each(share_lines(tally), print);
+        }
         std::ranges::for_each(missed, print);
         if (request.layer == Layer::kRing && request.profile.ends_with("files")) {
             print("no files were tested: that needs --layer stack");

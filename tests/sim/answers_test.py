@@ -46,11 +46,18 @@ class RandomFaults(SimulatorTest):
         text = self.text(command)
         self.assertRegex(text, r"(?m)^seed 1 trace [0-9a-f]{16} rings \d+ deliveries \d+ events \d+ datagrams \d+$")
         self.assertRegex(text, r"(?m)^seeds 1, counted [01], violations 0, rings installed \d+, deliveries \d+$")
-        self.assertRegex(text, r"(?m)^L1 \(a ring forms\): checked \d+ of \d+ times")
         self.assertEqual(len(re.findall(r"(?m)^seed", text)), 2)
         self.assertTrue(text.endswith("\npassed: no property was violated\n"))
         self.assertNotRegex(text, r"\w=\d")
         self.assertIn("gather reasons: 0=", self.text(command + " --counters"))
+
+    def test_the_ids_of_properties_need_a_flag_or_several_seeds(self):
+        self.write("seed.toml", "seed = 1\nnodes = 3\nseconds = 10")
+        for command in "run --nodes 3 --seconds 10", "run --scenario seed.toml":
+            self.assertNotRegex(self.text(command), r"L1|are counted")
+            self.assertIn("L1", self.json(command)["properties"])
+            for option in " --counters", " --floor L1=0", " --seeds 2":
+                self.assertRegex(self.text(command + option), r"(?m)^L1 \(a ring forms\): checked \d+ of \d+ times")
 
     def test_each_promise_is_checked_or_names_a_profile_that_checks_it(self):
         with open(os.path.join(SOURCE, "docs/internals/properties.md")) as file:
@@ -146,6 +153,18 @@ class Resets(SimulatorTest):
             self.assertIn("safety checks of message order, membership, quorum and files found no", verdict[3])
         verdict = self.json("partition --nodes 3 --split 3 --after 1s --for 70s --seeds 1")["verdict"]
         self.assertRegex(" ".join(verdict), "^HA's watchdog of 60 s would reset node3. .* no quorum")
+
+    def test_a_partition_counts_every_time_from_the_cut(self):
+        command = "partition --nodes 3 --split 3 --after 25s --for 70s --seeds 1"
+        reset = self.json(command)["ha"]["nodes"][2]["reset_at_s"]
+        text = flat(self.text(command))
+        shown = re.search(r"node3 [\d.]+ s ([\d.]+) s after the cut .* lock from ([\d.]+) s before the cut "
+                          r"until its reset at ([\d.]+) s after the cut", text)
+        self.assertTrue(shown, text)
+        for cell, time in zip(shown.groups(), (reset - 25, 25 - (reset - 60), reset - 25)):
+            self.assertAlmostEqual(float(cell), time, delta=0.1)
+        self.assertIn(", from the cut on.", text)
+        self.assertNotIn("into the run", text)
 
     def test_a_failed_expectation_is_worse_than_a_reset(self):
         self.scenario(OUTAGE, top='nodes = 3\nexpect = [{ that = "writable" }]')

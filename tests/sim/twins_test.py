@@ -4,7 +4,7 @@ import re
 import unittest
 from pathlib import Path
 
-from simulator import SimulatorTest, conf, with_device
+from simulator import SOURCE, SimulatorTest, conf, with_device
 
 STORIES = sorted(Path(__file__).parent.glob("stories/*.toml"))
 NEAR_THE_LIMIT = STORIES[0].with_name("reports_on_a_slow_ring.toml")
@@ -113,6 +113,22 @@ class Comparison(GapTest):
         ha = self.play("")
         self.assertEqual({round(gap) for gap in column(ha, "longest_gap_s") + column(ha, "peer_longest_gap_s")}, {10})
         self.assertEqual(ha["comparison"]["result"], "same")
+
+    def test_the_text_names_neither_the_models_nodes_nor_its_times(self):
+        ha = self.play(fault("freeze", "nodes = 3"))
+        self.assertTrue(ha["nodes"][2]["peer_reset_at_s"])
+        alone, compared = (self.text("run story.toml --files-follow-quorum yes" + option).split()
+                           for option in ("", " --compare"))
+        self.assertEqual(re.subn(r"On the model of [^,]*, HA would reset some node\. .*? real corosync\. ",
+                                 "", " ".join(compared)), (" ".join(alone), 1))
+
+    def test_the_text_says_how_often_the_model_was_right(self):
+        page = Path(SOURCE, "docs/internals/predictions.md").read_text()
+        stories = re.findall(r"(?m)^\| `\w+` \| \d[^|]*\| \d[^|]*\| (\d+)[^|]*\| (\d+)[^|]*\|$", page)
+        right = sum((int(model) >= 60) == (int(real) >= 60) for model, real in stories)
+        self.write("story.toml", 'nodes = 3\nlength = "15s"')
+        self.assertRegex(" ".join(self.text("run story.toml --compare").split()),
+                         r"pmxcfs, HA would reset no node\. .* in %d of %d stories" % (right, len(stories)))
 
     def test_the_model_has_no_relays(self):
         ha = self.play(fault("cut", "between = [1, 2]"), "--compare --report page.html")
