@@ -8,6 +8,7 @@
 #include <span>
 #include <vector>
 
+#include "totem/core/invariant_table.h"
 #include "totem/link/contact_table.h"
 #include "totem/link/progress.h"
 #include "totem/link/quorum_test.h"
@@ -31,8 +32,10 @@ class Quarantine {
     void tick(Instant now, bool in_force, std::vector<Trace>& traces);
     // Marks the peers that were quarantined at the last report.
     [[nodiscard]] std::vector<ContactStatus> marked(std::vector<ContactStatus> peers) const;
+    [[nodiscard]] const BrokenInvariant& broken() const noexcept { return broken_; }
 
   private:
+    void judge(Instant now, const Contact& contact, Duration passed);
     [[nodiscard]] Steadiness::Break find_break(Instant now, const Contact& contact) const;
     void report(NodeId node, bool quarantined, std::vector<Trace>& traces);
     [[nodiscard]] bool finds_unsteady(Instant now, const Contact& contact) const;
@@ -50,6 +53,7 @@ class Quarantine {
     Instant served_at_;  // when a ring with quorum last served, to within a round
     Instant ticked_at_{};
     std::vector<NodeId> reported_;  // ascending
+    BrokenInvariant broken_;
 };
 
 }  // namespace totem::link

@@ -8,9 +8,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "totem/core/types.h"
 #include "totem/link/config.h"
+#include "totem/link/round_trip.h"
 
 namespace totem::link {
 
@@ -35,39 +37,45 @@ class Steadiness {
     void on_contact(Instant now, Instant at, const Timing& timing);
     // A heartbeat has come from a new incarnation of the peer.
     void on_restart(Instant now, const Timing& timing);
-    void on_round_trip(Instant now, Duration trip, const Config& config);
+    void on_round_trip(Instant now, Duration trip, const Config& config) {
+        trip_.add(trip, now - served_at_, config);
+    }
     void on_round(Instant now, const Round& round, const Timing& timing);
 
     // A longer silence is a break.
     [[nodiscard]] static Duration break_after(const Timing& timing) { return timing.unit * 5 / 2; }
     // The age of contact, less the last round trip. Absent until the peer has answered.
     [[nodiscard]] std::optional<Duration> silence(Instant now) const {
-        return trip_ ? std::optional(now - contact_at_ - last_trip_) : std::nullopt;
+        return trip_.known() ? std::optional(now - contact_at_ - trip_.last()) : std::nullopt;
     }
     // Since the last round. That is a break, however short the silence was.
     [[nodiscard]] bool restarted() const { return restarted_; }
     // Its breaks have starved the ring, and it has not been given another try yet.
-    [[nodiscard]] bool unsteady() const { return state_ >= State::kQuarantined; }
+    [[nodiscard]] bool unsteady() const { return state_ != State::kAdmitted; }
     [[nodiscard]] Instant returned_at() const { return returned_at_; }
-    [[nodiscard]] Duration trip() const { return trip_.value_or(Duration{}); }
+    [[nodiscard]] Duration trip() const { return trip_.shortest(); }
+
+    // After on_round(), with its arguments and a copy from `before` it.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant(const Steadiness& before,
+                                                                   Instant now, const Round& round,
+                                                                   const Timing& timing) const;
 
   private:
     enum class State : std::uint8_t {
-        kSteady,       // no break is blamed on the peer
-        kSuspect,      // breaks are blamed on it, and no ring has served since
+        kAdmitted,     // the peer may be in the ring, although it may have some blame
         kQuarantined,  // it is kept out, and no ring has served without it yet
         kProbation,    // it is kept out while the others renew their locks
         kBarred,       // it is kept out, and the others cannot afford another try
     };
 
     [[nodiscard]] bool gone(Instant now, const Timing& timing) const;
+    [[nodiscard]] bool has_calmed() const;
     void on_blamed(Instant now, const Round& round, const Timing& timing);
     void on_served(Instant at);
-    void release();
 
-    State state_ = State::kSteady;
+    State state_ = State::kAdmitted;
     Instant served_at_{};
-    Duration blamed_{};        // the time of its breaks since `served_at_`; 0 in kSteady
+    Duration blamed_{};        // the time of its breaks since `served_at_`
     int restarts_ = 0;         // those of them that were restarts
     Instant broke_at_{};       // the last contact before the first of them
     Instant blamed_at_{};      // the last round in which it was blamed
@@ -75,9 +83,8 @@ class Steadiness {
     Instant serving_since_{};  // in kProbation: when a ring first served without it
     bool restarted_ = false;
     Instant contact_at_{};
-    Instant returned_at_{};         // the end of the last break
-    std::optional<Duration> trip_;  // the shortest of the recent round trips
-    Duration last_trip_{};          // at most what a ring can work with
+    Instant returned_at_{};  // the end of the last break
+    RoundTrip trip_;
 };
 
 }  // namespace totem::link

@@ -145,6 +145,31 @@ TEST(Steadiness, GossipDoesNotSplitOneBreakInTwo) {
     EXPECT_TRUE(peer.unsteady());
 }
 
+TEST(Steadiness, ItsInvariantsNameAQuarantineThatBeginsOrEndsWithoutCause) {
+    using totem::link::Steadiness;
+    totem::link::Config config;
+    config.detection = 3s;
+    const auto timing = totem::link::Timing::of(config);
+    const Instant now{100s};
+    Steadiness admitted;
+    admitted.on_contact(now, now - 4s, timing);
+    Steadiness::Round round{.passed = 4s, .found = Steadiness::Break::kBlamed, .flaps = true};
+    Steadiness kept_out = admitted;
+    kept_out.on_round(now, round, timing);
+    EXPECT_FALSE(kept_out.broken_invariant(admitted, now, round, timing));
+    EXPECT_EQ(kept_out.broken_invariant(kept_out, now + 60s, round, timing),
+              "a peer stays in quarantine, although it is calm or gone");
+    admitted.on_round(now, {.found = Steadiness::Break::kBlamed}, timing);
+    EXPECT_EQ(admitted.broken_invariant(kept_out, now, round, timing),
+              "a quarantine ended before the others could renew their locks");
+    round.served_at = now - 14s;
+    EXPECT_EQ(kept_out.broken_invariant(admitted, now, round, timing),
+              "a quarantine began, although the ring serves");
+    round.found = Steadiness::Break::kShared;
+    EXPECT_EQ(kept_out.broken_invariant(admitted, now, round, timing),
+              "a peer was blamed without a break of its own");
+}
+
 TEST(Steadiness, ARaisedTokenAllowsASlowerLineOnlyWhileTheRingServes) {
     const auto silence = [](std::chrono::milliseconds detection, Duration since_served) {
         totem::link::Config config;
