@@ -173,6 +173,7 @@ void GroupThread::do_what_is_due(Instant now) {
     around_.published.publish_storing(lag);
     disk_alerts_.update(now, lag);
     invariant_alert_.update(store_->broken_invariant());
+    invariant_alert_.update(around_.mount.broken_invariant());
     tell_of_silence(now);
     if (status_log_.wake_at() && now >= *status_log_.wake_at()) {
         tell_of_status(now);

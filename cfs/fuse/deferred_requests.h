@@ -45,6 +45,10 @@ class DeferredRequests {
     void get_attributes(fuse_req_t request, Inode inode);
     void set_attributes(fuse_req_t request, Inode inode, const WantedAttributes& wanted);
     [[nodiscard]] std::vector<EntryRef> children(Inode directory) const;
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
+        const std::lock_guard lock(mutex_);
+        return files_.broken_invariant();
+    }
 
     // The loop calls run() before each request, when wake_fd() is readable, and after timeout_ms().
     void run();

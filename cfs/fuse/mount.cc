@@ -180,6 +180,10 @@ void Mount::watch() {
 }
 
 // It counts calls and not time, so a pause of the whole process is no hang.
+std::optional<std::string_view> Mount::broken_invariant() const {
+    return server_->deferred.broken_invariant();
+}
+
 bool Mount::hangs() const {
     constexpr unsigned kUnservedMax = 12;
     return unserved_ > kUnservedMax;

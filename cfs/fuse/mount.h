@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <sys/types.h>
 #include <thread>
 #include <vector>
@@ -69,6 +70,8 @@ class Mount {
     void watch();
     // The kernel has had a request waiting for many such calls, and none was taken. Any thread.
     [[nodiscard]] bool hangs() const;
+    // Of the deferred files. Any thread.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
 
   private:
     [[nodiscard]] std::optional<std::string> open_session();

@@ -116,6 +116,7 @@ class TestMount {
     }
     void collect() {
         const DeferredFiles::Effects effects = files.take_effects();
+        EXPECT_EQ(files.broken_invariant().value_or(""), "");
         for (const auto& file : effects.renumbered) {
             renumbered_[file.deferred] = file.stored;
         }
@@ -365,6 +366,13 @@ TEST(DeferredFiles, ADirectoryWithOnlyAnUncertainFileCanBeRemoved) {
     EXPECT_EQ(mount.rmdir("d"), Errno::kOk);
     mount.pass(DeferredFiles::kDropAfter);
     EXPECT_TRUE(mount.files.empty());
+}
+
+TEST(DeferredFiles, AResultWithoutAChangeBreaksAnInvariant) {
+    TestMount mount;
+    mount.files.on_result(mount.written("f.tmp.7", "text"), Refusal::kNone, {});
+    EXPECT_TRUE(mount.files.broken_invariant().value_or("").starts_with(
+        "a deferred file got a result without a change (files=1 step=0 size=4 "));
 }
 
 TEST(DeferredFiles, AFileThatWasOnlyCreatedNeverReplacesAnother) {

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
+#include "totem/core/invariant_table.h"
 
 namespace cfs {
 
@@ -95,6 +96,10 @@ class DeferredFiles {
     // A result that leaves the file deferred can bring it forward.
     [[nodiscard]] std::optional<Instant> deadline() const;
     [[nodiscard]] Effects take_effects();
+    // The first one. Its text never changes afterwards.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
+        return broken_.text();
+    }
 
   private:
     enum class Step : std::uint8_t {
@@ -117,16 +122,19 @@ class DeferredFiles {
         std::vector<std::byte> data{};   // likewise
 
         [[nodiscard]] bool busy() const { return step != Step::kHeld && step != Step::kUncertain; }
+        [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
     };
 
     [[nodiscard]] EntryRef at_or_in(const TreeView& tree, Inode parent,
                                     std::string_view name) const;
     void send(File& file, Step step, std::uint64_t time);
     void finish(File& file, Refusal refusal, Errno error);
+    void note(const File& file, const std::optional<std::string_view>& wrong);
 
     std::map<Inode, File> files_;
     OperationId numbers_;  // for inode_for()
     Effects effects_;
+    totem::BrokenInvariant broken_;
 };
 
 }  // namespace cfs

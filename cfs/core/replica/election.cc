@@ -4,6 +4,8 @@
 #include <compare>
 #include <utility>
 
+#include "cfs/core/replica/histories/verdict_invariants.h"
+#include "cfs/core/replica/invariants.h"
 #include "totem/core/hash.h"
 #include "totem/core/mutant.h"
 
@@ -25,6 +27,7 @@ bool among(const std::vector<NodeId>& nodes, NodeId node) {
     return std::ranges::find(nodes, node) != nodes.end();
 }
 
+// A half is no quorum by the present votes, and the device stands in only for those.
 bool satisfies_earlier_votes(const Propose& proposal, const std::vector<NodeId>& nodes) {
     if (!proposal.device_half) {
         return proposal.earlier.sufficient(nodes);
@@ -101,7 +104,7 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
         nodes.push_back(node);
         reports_.emplace(node, said.history);
         if (given_.format == Format::k7) {
-            reports_.at(node).version.reset();
+            reports_.at(node).version.reset();  // an older member must reach the same verdict
         }
         if (halves.two_node && said.may_use_device) {
             unbroken.push_back(node);
@@ -115,6 +118,7 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
     terms_.origin = find_origin();
     ours_ = members_of(terms_.origin);
     voters_ = without_overtaken(nodes);
+    // Leaving members out helps only if the rest can open an epoch.
     voters_ = terms_.voting.sufficient(voters_) ? voters_ : nodes;
     terms_.earlier = binding_votes();
     std::ranges::copy_if(nodes, std::back_inserter(newcomers_), [&](NodeId node) {
@@ -128,6 +132,8 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
     if (left_out != 0) {
         resolution_ = resolve(reports_, given_);
     }
+    broken_ = broken_by_verdict(resolution_, reports_, given_);
+    broken_ = broken_ ? broken_ : broken_by_voters();
 }
 
 // With all nodes present nobody can lower the votes, so the administrator's choice stands in.
@@ -283,6 +289,7 @@ SuccessionName Election::succession_after(const HistoryReport& parent) const {
     return SuccessionName{name.value() | 2U};  // neither none nor the first
 }
 
+// One serving member suffices, so that nodes can reboot in turn without ending the run.
 RunName Election::run_after(const HistoryReport& parent, std::uint64_t epoch) const {
     totem::Hasher name;
     for (const auto& [node, said] : facts_->heard) {
@@ -311,6 +318,8 @@ Propose Election::proposal(const HistoryReport& own, const std::vector<NodeId>& 
     }
     const bool chosen = !resolution_.sides.empty();
     made.choice = chosen ? HistoryChoice{epoch, own.lineage.last_write()} : given_.earlier_choice;
+    // A member that is ahead promises only if it is named here. A silent one was not outvoted, and
+    // may hold acknowledged writes, so it must go on withholding its promise.
     for (const auto& [node, report] : reports_) {
         const bool loses = report.branch || given_.contradiction || !supersedes(own, report);
         if (loses && report.last != own.last && !among(silent, node)) {
@@ -321,6 +330,42 @@ Propose Election::proposal(const HistoryReport& own, const std::vector<NodeId>& 
         }
     }
     return made;
+}
+
+std::optional<std::string_view> Election::broken_by_voters() const {
+    const auto all = [this](const auto& holds) { return std::ranges::all_of(voters_, holds); };
+    const auto agrees = [this](NodeId node) {
+        return terms_.voting.listed(node) && hello(node).voting == votes_;
+    };
+    const auto competes = [this](NodeId node) { return reports_.contains(node); };
+    const auto remembers = [this](NodeId node) {
+        return among(newcomers_, node) || (among(ours_, node) && !hello(node).history.newcomer);
+    };
+    // Otherwise that voter refuses the proposal, in every round.
+    const auto covered = [this](NodeId node) {
+        return !among(ours_, node) || terms_.earlier.covers(hello(node).earlier);
+    };
+    return first_broken({
+        {all(agrees), "a member votes that is not listed, or has other votes"},
+        {all(competes), "the verdict has left out a voter's history"},
+        {all(remembers), "a voter without this cluster's history does not count as a newcomer"},
+        {waives_earlier_votes(terms_.voting) || all(covered),
+         "votes by which a voter has promised are left out"},
+    });
+}
+
+// Lineages compare regular epochs by position alone, which is sound only if their quorums meet.
+std::optional<std::string_view> Election::broken_by(const Propose& proposal) const {
+    const bool regular = proposal.succession != SuccessionName{};
+    const auto is_below = [&](NodeId node) { return hello(node).promised < proposal.epoch; };
+    return first_broken({
+        {proposal.epoch > proposal.parent.position.epoch && std::ranges::all_of(voters_, is_below),
+         "the proposed epoch does not exceed its parent and the voters' promises"},
+        {!regular || (!proposal.voting.lowered() && !proposal.device_half),
+         "an override is proposed as a regular epoch"},
+        {!regular || (proposal.voting.sufficient(voters_) && proposal.earlier.sufficient(voters_)),
+         "a regular epoch is proposed without a quorum by the present and the earlier votes"},
+    });
 }
 
 }  // namespace cfs::replication

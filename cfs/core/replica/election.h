@@ -6,7 +6,9 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
+#include <string_view>
 #include <vector>
 
 #include "cfs/core/replica/histories/resolution.h"
@@ -71,7 +73,13 @@ class Election {
     [[nodiscard]] Propose proposal(const HistoryReport& own, const std::vector<NodeId>& silent,
                                    std::uint64_t epoch) const;
 
+    // Of this election and its verdict. They are evaluated once, when it is made.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const { return broken_; }
+    // Of a proposal that is about to be sent.
+    [[nodiscard]] std::optional<std::string_view> broken_by(const Propose& proposal) const;
+
   private:
+    [[nodiscard]] std::optional<std::string_view> broken_by_voters() const;
     [[nodiscard]] const Hello& hello(NodeId node) const { return facts_->heard.at(node); }
     [[nodiscard]] EpochName find_origin() const;
     [[nodiscard]] std::vector<NodeId> members_of(EpochName origin) const;
@@ -90,6 +98,7 @@ class Election {
     std::vector<NodeId> voters_;
     std::vector<NodeId> newcomers_;
     bool complete_ = false;
+    std::optional<std::string_view> broken_;
 };
 
 }  // namespace cfs::replication

@@ -69,6 +69,10 @@ class Exchange {
     }
     // What Status::established is now.
     [[nodiscard]] bool finds_established() const;
+    // Of the election, if a step has needed one.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
+        return election_ ? election_->broken_invariant() : std::nullopt;
+    }
 
   private:
     struct Round {

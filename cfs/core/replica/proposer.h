@@ -30,6 +30,8 @@ class Proposer {
     [[nodiscard]] bool in_conflict() const noexcept { return round_.conflict; }
     // The nodes that a bare half still waits for.
     [[nodiscard]] std::vector<NodeId> awaited_by_half() const;
+    // Of the last proposal that it has sent.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const { return broken_; }
 
   private:
     struct Round {
@@ -53,6 +55,7 @@ class Proposer {
     Exchange* exchange_;
     const AutomaticOverride* override_;
     Round round_;
+    std::optional<std::string_view> broken_;
 };
 
 }  // namespace cfs::replication

@@ -16,6 +16,7 @@
 #include "cfs/core/replica/durable_version.h"
 #include "cfs/core/replica/invariants.h"
 #include "cfs/core/replica/ordering.h"
+#include "cfs/core/replica/proposer.h"
 
 namespace cfs::replication {
 
@@ -25,7 +26,8 @@ class StepInvariants {
     struct Parts {
         const CurrentEpoch* epoch;
         const Group* group;
-        const Formats* formats;
+        const Exchange* exchange;
+        const Proposer* proposer;
         const Storage* storage;
         const Publisher* publisher;
         const DurableVersion* durable;
@@ -46,7 +48,7 @@ class StepInvariants {
         const CurrentEpoch& epoch = *parts_.epoch;
         const std::uint64_t received = epoch ? epoch->turns().received() : 0;
         const bool receives = std::exchange(handled_, received) < received;
-        note(first_broken({{!receives || !gap_ || !parts_.formats->all_know(Format::k9),
+        note(first_broken({{!receives || !gap_ || !parts_.exchange->formats().all_know(Format::k9),
                             "an operation behind a gap was received, although senders count"}}));
     }
 
@@ -54,7 +56,7 @@ class StepInvariants {
     void end_epoch() {
         if (const CurrentEpoch& epoch = *parts_.epoch) {
             const bool one_order =
-                epoch->number() > last_open_ && parts_.formats->all_know(Format::k9);
+                epoch->number() > last_open_ && parts_.exchange->formats().all_know(Format::k9);
             note(first_broken({{one_order || epoch->applied() <= epoch->applicable(),
                                 "an epoch without one order applied what was not ordered"}}));
             last_open_ = std::max(last_open_, epoch->is_open() ? epoch->number() : 0);
@@ -81,12 +83,15 @@ class StepInvariants {
                 epoch_ = now;
             }
         }
+        note(parts_.exchange->broken_invariant());
+        note(parts_.proposer->broken_invariant());
         note(parts_.callers->broken_invariant());
         note(first_broken({{storing || status.obstacle != Obstacle::kNone,
                             "it is writable without a working store"}}));
         if (storing) {
             const StateMarks now = state_marks();
             note(parts_.storage->broken_invariant());
+            note(parts_.storage->record().lineage.broken_invariant());
             note(went_back(now));
             note(broken_for_readers(status, now));
             state_ = now;

@@ -7,6 +7,7 @@
 
 #include "cfs/core/tree/ha_status.h"
 #include "cfs/core/tree/operation.h"
+#include "totem/core/invariant_table.h"
 
 namespace cfs {
 
@@ -71,7 +72,7 @@ void Lineage::count(const Record& record, std::uint64_t versions) {
 void Lineage::add(const EpochTerms& terms, const Position& position, bool write) {
     if (terms.succession == SuccessionName{}) {
         if (!write) {
-            return;
+            return;  // an override without writes has nothing to lose, and must not become a side
         }
         if (overrides.empty() || overrides.back().epoch != terms.name) {
             append_bounded(overrides, {terms.name, {}}, kOverridesMax);
@@ -101,6 +102,7 @@ WriteMark Lineage::last_write() const {
             last = {each.name, {}, each.last_write};
         }
     }
+    // At the same index, the override has acknowledged a write that was only ordered before.
     if (!overrides.empty() && overrides.back().last_write.index >= last.position.index) {
         last = {{}, overrides.back().epoch, overrides.back().last_write};
     }
@@ -132,6 +134,16 @@ bool Lineage::ends_in_override() const {
 
 std::uint64_t Lineage::regular_epoch() const {
     return successions.empty() ? 0 : successions.back().last.epoch;
+}
+
+std::optional<std::string_view> Lineage::broken_invariant() const {
+    return totem::first_broken({
+        {successions.size() <= kSuccessionsMax && overrides.size() <= kOverridesMax,
+         "the lineage is too long to be read again"},
+        // Such a history would not contain itself, so no member could continue it.
+        {successions.empty() || successions.back().last_write <= successions.back().last,
+         "the lineage ends before its last regular write"},
+    });
 }
 
 std::pair<Lineage::Succession, Lineage::Succession> shared_succession(const Lineage& a,

@@ -104,6 +104,7 @@ struct Lineage {
     [[nodiscard]] bool ends_in_override() const;
     // The number of the last regular epoch with an operation; 0: none.
     [[nodiscard]] std::uint64_t regular_epoch() const;
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
     friend bool operator==(const Lineage&, const Lineage&) = default;
 };
 

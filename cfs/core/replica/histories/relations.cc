@@ -50,6 +50,8 @@ bool was_rolled_back(const HistoryReport& history, const HistoryReport& other) {
     return reaches_last_write(history, other) && !contains(history, other);
 }
 
+// An override raises its epoch's number without asking a quorum, so the number alone proves
+// nothing.
 bool ranks_above(const HistoryReport& a, const HistoryReport& b) {
     if (TOTEM_MUTANT(longest_index_wins)) {
         return a.last.position.index > b.last.position.index;
@@ -66,6 +68,7 @@ bool supersedes(const HistoryReport& history, const HistoryReport& other) {
 bool forked_earlier(const Lineage& own, const Lineage& other) {
     const auto shared = shared_succession(own, other);
     const Position fork = std::min(shared.first.last, shared.second.last);
+    // A full list may have dropped older overrides, so their absence is no evidence.
     const Position remembered =
         other.overrides.size() < kOverridesMax ? Position{} : other.overrides.front().last_write;
     return std::ranges::any_of(own.overrides, [&](const Lineage::Override& each) {

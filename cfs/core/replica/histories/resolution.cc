@@ -150,11 +150,13 @@ Ruling by_majority(const Meeting& meeting) {
     return side == nullptr ? Ruling{} : Resolution{side->best_heir};
 }
 
+// Both counts must agree: after a replaced disk, epochs alone can hide a side that has written.
 Ruling by_only_writer(const Meeting& meeting) {
     const bool one = meeting.sides.contenders.size() == 1 && meeting.checked.contenders.size() == 1;
     return one ? by_majority(meeting) : Ruling{};
 }
 
+// This rule and the next decide as by_only_writer() does. They tell the log why one side is left.
 Ruling by_own_cluster(const Meeting& meeting) {
     return meeting.narrowed ? by_only_writer(meeting) : Ruling{};
 }
@@ -163,6 +165,8 @@ Ruling by_earlier_choice(const Meeting& meeting) {
     return meeting.sides.some_outvoted ? by_only_writer(meeting) : Ruling{};
 }
 
+// A newer config.db means that pmxcfs has gone on with the files, which no lineage records. One
+// without a corosync.conf is a single machine's, whose version says nothing about the cluster.
 Ruling by_import(const Meeting& meeting) {
     if (meeting.local) {
         return meeting.narrowed ? by_only_writer(meeting) : Ruling{};
@@ -182,12 +186,14 @@ Ruling by_import(const Meeting& meeting) {
     return keep_newest_state(meeting, imports);
 }
 
+// A choice only ends a conflict, and there is none beside a majority.
 Ruling by_administrator(const Meeting& meeting) {
     const bool chosen = meeting.given.kept != totem::kNoNode && !by_majority(meeting);
     return chosen ? keep_side(meeting.sides.listed, meeting.given.kept) : Ruling{};
 }
 
-// The only side that serves the run which all others have left.
+// The only side that serves the run which all others have left. Its guests still run by its files,
+// so it comes before the version, which a lone node can raise just by writing more.
 Ruling by_service(const Meeting& meeting) {
     if (!can_weigh(meeting) || meeting.given.format == Format::k7 || meeting.given.two_node ||
         TOTEM_MUTANT(version_beats_service)) {
@@ -234,12 +240,15 @@ Ruling by_version(const Meeting& meeting) {
         age.version = TOTEM_MUTANT(latest_change_wins) ? 0 : age.version;
         return std::pair(age, breaks_tie);
     });
+    // Between two overrides by hand, an administrator is there to choose. Where sides part by
+    // themselves, a conflict would keep all nodes read-only until HA resets them.
     const auto overrode = [](const Contender& side) { return side.changed && !side.majority; };
     const bool contested = overrode(newest) && std::ranges::count_if(sides, overrode) > 1;
     const bool unattended = given.follows_quorum() || given.two_node || meeting.local;
     return contested && !unattended ? Ruling{} : keep_weighed(meeting, newest);
 }
 
+// With two_node neither side is a majority, so unbroken quorum is the only sign of service.
 Ruling by_kept_quorum(const Meeting& meeting) {
     const bool applies = meeting.given.unbroken != totem::kNoNode && !meeting.given.contradiction;
     return applies ? keep_side(meeting.sides.listed, meeting.given.unbroken) : Ruling{};

@@ -55,7 +55,8 @@ struct Comparison {
         return best == nodes.end() ? totem::kNoNode : *best;
     }
 
-    // Whether the nodes that may have the write are a quorum of its epoch.
+    // Whether the nodes that may have the write are a quorum of its epoch. A node that is absent
+    // or has lost its disk cannot deny it, and a needless side is safer than a lost write.
     [[nodiscard]] bool maybe_acknowledged(const HistoryReport& owner,
                                           const WriteMark& write) const {
         const Voting& quorum =
@@ -96,6 +97,8 @@ struct Comparison {
             theirs->last_write < write.position) {
             return true;  // a later regular epoch went on without it
         }
+        // A witness that is merely behind can still take the write. And once the owner has carried
+        // it into a later epoch, that epoch's quorum may have acknowledged it.
         const std::uint64_t epoch = own.last.position.epoch;
         const bool went_on =
             other.last.position.epoch > epoch || !replication::contains(own, other);
