@@ -11,6 +11,7 @@
 
 #include "cfs/backup/tree_stream.h"
 #include "cfs/core/replica/imported.h"
+#include "cfs/core/tree/long_paths.h"
 #include "cfs/store/sqlite_open.h"
 
 namespace cfs {
@@ -366,21 +367,12 @@ totem::Result<PmxcfsDatabase, StoreError> read_pmxcfs_database(const std::string
 }
 
 std::optional<std::string> overlong_path(const TreeView& tree) {
-    constexpr std::size_t kPathBytesMax = 4096;
-    std::map<Inode, std::size_t> lengths{{kRootInode, 0}};
-    Problem problem;
-    tree.visit_below(kRootInode, [&](const EntryRef& entry) {
-        const std::size_t length = lengths.at(entry->parent) + 1 + entry->name.size();
-        if (entry->is_directory()) {
-            lengths.emplace(entry->inode, length);
-        }
-        if (length > kPathBytesMax && !problem) {
-            problem = "a path may have 4096 bytes, and that of inode " +
-                      std::to_string(raw(entry->inode)) + " is longer. It begins with " +
-                      quoted_name(tree.path_of(entry->inode).substr(0, 60));
-        }
-    });
-    return problem;
+    const EntryRef entry = overlong_below(tree);
+    if (!entry) {
+        return std::nullopt;
+    }
+    return "a path may have 4096 bytes, and that of inode " + std::to_string(raw(entry->inode)) +
+           " is longer. It begins with " + quoted_name(tree.path_of(entry->inode).substr(0, 60));
 }
 
 std::string quoted_name(std::string_view name) {
