@@ -210,12 +210,13 @@ class Revert {
 
     // An interrupted revert may have left one.
     void remove_drafts() const {
+        const auto remove = [this](const cfs::EntryRef& entry) {
+            if (is_restore_draft('/' + entry->name)) {
+                ::unlink((cfsd_.mount() + tree_->path_of(entry->inode)).c_str());
+            }
+        };
         if (const cfs::EntryRef top = tree_->resolve(run_->directory)) {
-            tree_->visit_below(top->inode, [this](const cfs::EntryRef& entry) {
-                if (is_restore_draft('/' + entry->name)) {
-                    ::unlink((cfsd_.mount() + tree_->path_of(entry->inode)).c_str());
-                }
-            });
+            tree_->visit_below(top->inode, remove);
         }
     }
 
