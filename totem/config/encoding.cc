@@ -23,7 +23,13 @@ constexpr auto kBlanks = std::to_array<std::string_view>({
 });
 constexpr char kLatin1NoBreak = '\xA0';
 
+// No blank begins or ends with such a byte, which spares most lines the search.
+bool is_visible_ascii(char c) { return c > ' ' && c <= '~'; }
+
 std::size_t leading_blank(std::string_view text) {
+    if (text.empty() || is_visible_ascii(text.front())) {
+        return 0;
+    }
     const auto* found =
         std::ranges::find_if(kBlanks, [&](auto blank) { return text.starts_with(blank); });
     if (found != kBlanks.end()) {
@@ -33,6 +39,9 @@ std::size_t leading_blank(std::string_view text) {
 }
 
 std::size_t trailing_blank(std::string_view text) {
+    if (text.empty() || is_visible_ascii(text.back())) {
+        return 0;
+    }
     const auto* found =
         std::ranges::find_if(kBlanks, [&](auto blank) { return text.ends_with(blank); });
     if (found != kBlanks.end()) {
