@@ -50,7 +50,7 @@ class OneMachine(machines.MachinesTest):
                               ("abc: 1\n" * 2_000_000, "at most 50000 keys and sections"),
                               ("a {\n}\n" * 2_000_000, "at most 50000 keys and sections"),
                               ("totem {\n" + "join: x\n" * 1000 + "}\n", "980 more errors"),
-                              ("".join("key%d: 1\n" % i for i in range(1000)), "980 more warnings"),
+                              ("abc: 1\n" * 1000, "1979 more warnings"),
                               (nodes, "more than the 384")):
             lab.write(1, "/run/huge.conf", lab.conf() + extra)
             for command in ("totemd -t -c", "pvecm config check"):

@@ -37,7 +37,7 @@ os.rename('/etc/pve/t', '/etc/pve/top')
 
 class LongPaths(files.FilesTest):
     def is_reported(self):
-        return "path_too_long" in self.pvecm(1, "health", "-json", check=False)
+        return "path_too_long" in self.pvecm(1, "explain", "-json", check=False)
 
     def test_the_longest_path_can_be_backed_up(self):
         self.ring([OURS], quorum="files_follow_quorum: yes")

@@ -27,7 +27,7 @@ class MapSettings(files.FilesTest):
         return json.loads(self.pvecm(node, "config", "check", CONF, "-json"))["changes"]
 
     def warns(self, node):
-        return "runtime_settings" in self.pvecm(node, "health", "-json", check=False)
+        return "runtime_settings" in self.pvecm(node, "explain", "-json", check=False)
 
     def wait_votes(self, node, wanted):
         harness.wait_text("the votes", lambda: " ".join(self.lab.tool(node, "corosync-quorumtool").split()), wanted)
@@ -42,11 +42,14 @@ class MapSettings(files.FilesTest):
         for node in lab.nodes():
             lab.wait_log(node, "detection time of 20000 ms")
         lab.run(1, "mv", "/etc/away", "/etc/corosync")
+        self.write(1, "file", "")  # a running timer keeps its end until the token comes again
+        self.spread(1, 2, 3)
         rings = lab.rings_formed(1)
         lab.run(3, "python3", "-c", PAUSE, str(lab.pid(3)), "5")
         self.write(1, "file", "x")
         self.assertEqual(lab.rings_formed(1), rings)
         self.assertTrue(self.warns(1))
+        self.pvecm(1, "health", status=1)
         self.assertIn("corosync-cmapctl: totem.token.", self.pvecm(1, "explain", check=False))
         self.assertRegex(str(self.differences(1)), "totem.token.*20000.*1000")
         self.change(2, "-s totem.token str 1000")
