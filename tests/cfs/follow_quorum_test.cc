@@ -113,6 +113,19 @@ TEST(FollowQuorum, TimeAloneCountsButForTheLastTwoSeconds) {
     EXPECT_TRUE(Survivor(3500ms).overrides_after(6500ms));
 }
 
+TEST(FollowQuorum, AHelloFromBeforeTheLossOfQuorumDelaysNothing) {
+    Following site({1, 2}, true);
+    site.options.always_quorate = false;
+    site.split({{1}, {2}});
+    site.settle();
+    site.input(1, cfs::QuorumIs{false});
+    site.run(42s);
+    ASSERT_FALSE(site.replica(1).writable());
+    site.input(1, cfs::QuorumIs{true});
+    site.run(2100ms);
+    EXPECT_TRUE(site.overrides(1));
+}
+
 TEST(FollowQuorum, EachReturnOfTheDeviceLeavesThePartnerTwoSeconds) {
     Survivor site(42s);
     site.run(1500ms);
