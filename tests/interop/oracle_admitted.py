@@ -52,6 +52,7 @@ is_directory = own("mode", "d.*")
 STORED = r"/etc/pve/(?!\.|(local|lxc|openvz|qemu-server)$).+"
 MTIME, ACCESS = "atime|mtime", "mode|owner"
 RANDOM, RESTARTED = r"random calls \d+", "node 2's filesystem returns .*"
+KEYS_SET = "set (?!totem.config_version).*|read-only keys|delete totem.token"
 
 ADMITTED = [
     # lstat
@@ -99,6 +100,11 @@ ADMITTED = [
     call(PVE2, "A user without access", "user nobody (ask|publish) .*", "errno -1 > EACCES"),
 
     # cmap
+    Entry(CMAP, "`runtime.totem.changed_settings`", "cmap runtime.totem", "changed_settings", "- > .+", KEYS_SET),
+    Entry(CMAP, "`runtime.totem.in_force.KEY`", "cmap runtime.totem.in_force.totem.interface.0", ".*", "- > ",
+          KEYS_SET),
+    Entry(CMAP, "`runtime.votequorum.two_node`", "cmap runtime.votequorum|corosync-quorumtool -s", "two_node|Flags",
+          r"1 > 0|2Node (.*) > \1", "set two_node|set the keys that are commands"),
     Entry(CMAP, "`runtime.sleep_supported`", "cmap runtime", "sleep_supported", "- > 1"),
     Entry(CMAP, "`runtime.seal.key_ids`", "cmap runtime.seal", "key_ids", r"- > \d+"),
     Entry(CMAP, "`runtime.members.N.config_stored_version`", r"cmap runtime.(members|config.totem.interface).\d",

@@ -226,10 +226,11 @@ WRITABLE_KEYS = {
     "a link's options": ["totem.interface.0." + setting for setting in (
         "knet_ping_interval u32 700", "knet_ping_timeout u32 4000", "knet_link_priority u8 5")],
     "the log file": ["logging.logfile str /var/log/corosync/other.log"],
-    "the expected votes": ["quorum.expected_votes u32 4"],
     "two_node": ["quorum.two_node u8 1"],
     "the keys that are commands": ["quorum.cancel_wait_for_all u8 1", *("runtime.%s str yes" % name for name in (
         "blackbox.dump_state", "blackbox.dump_flight_data", "force_gather"))],
+    "two_node back": ["quorum.two_node u8 0"],  # or the node could wait for a fourth vote
+    "the expected votes": ["quorum.expected_votes u32 4"],
     "the other keys": ["uidgid.uid.33 u8 1", "own.key str text", *("logging." + setting for setting in (
         "timestamp str on", "to_logfile str no", "debug str on"))],
 }
