@@ -11,12 +11,13 @@ namespace totem::config {
 
 namespace {
 
+// Not fast_exclusion: a node that switches it off no longer waits for the leases it has granted.
 constexpr std::string_view kLiveTotemOptions =
     "token|token_coefficient|token_warning|token_retransmit|token_retransmits_before_loss_const|"
     "hold|join|send_join|consensus|merge|downcheck|fail_recv_const|seqno_unchanged_const|"
     "heartbeat_failures_allowed|max_network_delay|window_size|max_messages|miss_count_const|"
     "knet_pmtud_interval|knet_mtu|knet_compression_model|knet_compression_threshold|"
-    "knet_compression_level|block_unlisted_ips|cancel_token_hold_on_retransmit|fast_exclusion";
+    "knet_compression_level|block_unlisted_ips|cancel_token_hold_on_retransmit";
 constexpr std::string_view kLiveQuorumOptions =
     "expected_votes|votes|two_node|files_follow_quorum|files_disk_wait";
 
@@ -82,6 +83,11 @@ bool is_live_key(std::string_view name) {
     }
     if (parts.section == "quorum") {
         return is_word(kLiveQuorumOptions, parts.option);
+    }
+    // The other members would adopt the device's votes, and keep them after this node has gone
+    // back.
+    if (parts.section == "quorum.device" && is_word("model|votes", parts.option)) {
+        return false;
     }
     return (is_word("logging|quorum.device", parts.section) || !parts.subsystem.empty()) &&
            find_option(parts.section, parts.option) != nullptr;

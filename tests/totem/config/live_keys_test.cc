@@ -50,7 +50,14 @@ TEST(LiveKeys, HaveTheEffectAndTheChecksOfTheirLines) {
             }
         }
     }
-    EXPECT_EQ(live, 51U);
+    EXPECT_EQ(live, 48U);
+}
+
+TEST(LiveKeys, NoSingleNodeEndsItsLeasesOrChangesTheDevice) {
+    for (const char* name :
+         {"totem.fast_exclusion", "quorum.device.model", "quorum.device.votes"}) {
+        EXPECT_FALSE(is_live_key(name)) << name;
+    }
 }
 
 TEST(LiveKeys, ASubsystemCountsOnceItIsNamed) {
