@@ -104,7 +104,7 @@ CmapValue to_value(const config::Key& key) {
 MapSettings::MapSettings(const Parts& parts, Apply apply)
     : parts_(parts), apply_(std::move(apply)) {
     on_reload();
-    parts_.map.set_check(std::bind_front(&MapSettings::check, this));
+    parts_.map.set_check(this);
 }
 
 void MapSettings::on_reload() {

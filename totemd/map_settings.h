@@ -19,7 +19,7 @@ namespace totem::daemon {
 
 [[nodiscard]] group::CmapValue to_value(const config::Key& key);
 
-class MapSettings {
+class MapSettings final : private group::CmapCheck {
   public:
     // All must outlive it.
     struct Parts {
@@ -33,7 +33,7 @@ class MapSettings {
     using Apply = std::function<std::string(Configuration next)>;
 
     MapSettings(const Parts& parts, Apply apply);
-    ~MapSettings() { parts_.map.set_check({}); }
+    ~MapSettings() override { parts_.map.set_check(nullptr); }
     MapSettings(const MapSettings&) = delete;
     MapSettings& operator=(const MapSettings&) = delete;
     MapSettings(MapSettings&&) = delete;
@@ -43,7 +43,7 @@ class MapSettings {
     void on_reload();
 
   private:
-    [[nodiscard]] bool check(std::string_view key, group::CmapValue* value);
+    [[nodiscard]] bool check(std::string_view key, group::CmapValue* value) override;
     [[nodiscard]] bool change(const std::string& name, group::CmapValue* value);
     void show_in_force(const std::string& name, const group::CmapValue* value);
     void show(config::RunningConfig next);

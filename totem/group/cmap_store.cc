@@ -202,7 +202,7 @@ CmapStore::Status CmapStore::set(std::string_view key, CmapValue value) {
     if (after > before && bytes_ - before + after > kBytesMax) {
         return Status::kFull;
     }
-    if (check_ && !check_(key, &value)) {
+    if (check_ != nullptr && !check_->check(key, &value)) {
         return Status::kBadValue;
     }
     set_internal(key, std::move(value));
@@ -216,7 +216,7 @@ CmapStore::Status CmapStore::erase(std::string_view key) {
     if (find(key) == nullptr) {
         return Status::kNoKey;
     }
-    if (check_ && !check_(key, nullptr)) {
+    if (check_ != nullptr && !check_->check(key, nullptr)) {
         return Status::kBadValue;
     }
     erase_internal(key);

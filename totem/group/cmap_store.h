@@ -10,13 +10,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "totem/group/service.h"
@@ -73,6 +71,21 @@ struct CmapChange {
     std::uint64_t number = 0;              // of the changes of this store
 };
 
+// Is asked last before a client's change.
+class CmapCheck {
+  public:
+    CmapCheck() = default;
+    CmapCheck(const CmapCheck&) = delete;
+    CmapCheck& operator=(const CmapCheck&) = delete;
+    CmapCheck(CmapCheck&&) = delete;
+    CmapCheck& operator=(CmapCheck&&) = delete;
+    virtual ~CmapCheck() = default;
+
+    // False refuses the change as kBadValue. `value` is null for a removal. It may correct the
+    // value, and change the store.
+    [[nodiscard]] virtual bool check(std::string_view key, CmapValue* value) = 0;
+};
+
 // Who tracks keys. It must not change the store from on_change().
 class CmapTracker {
   public:
@@ -110,10 +123,7 @@ class CmapStore {
     [[nodiscard]] Status erase(std::string_view key);
     // Adds to an integer, wrapping within its type.
     [[nodiscard]] Status adjust(std::string_view key, std::int32_t step);
-    // Asked last before a client's change; false refuses it as kBadValue. `value` is null for a
-    // removal. The check may correct the value, and change the store.
-    using Check = std::function<bool(std::string_view key, CmapValue* value)>;
-    void set_check(Check check) { check_ = std::move(check); }
+    void set_check(CmapCheck* check) noexcept { check_ = check; }  // null: none
 
     // ---- reading
     // ------------------------------------------------------------------------------------
@@ -178,7 +188,7 @@ class CmapStore {
     [[nodiscard]] static std::size_t cost(std::string_view key, const CmapValue& value) noexcept;
 
     Values values_;
-    Check check_;
+    CmapCheck* check_ = nullptr;
     std::size_t bytes_ = 0;
     std::uint64_t changes_ = 0;
     std::vector<Listener> listeners_;
