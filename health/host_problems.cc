@@ -57,6 +57,9 @@ void check_content(const Facts& facts, Findings& found) {
                          .nodes = {facts.self},
                          .variant = "directory",
                          .detail = mount.served_name});
+        found.back().remedy = {
+            {facts.self,
+             "pvecm revert " + totem::shell_word("/etc/pve/nodes/" + mount.served_name)}};
     }
     if (mount.lacks_config && !facts.replicas.front().local && facts.config.exists) {
         found.push_back(

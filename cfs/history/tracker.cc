@@ -18,6 +18,8 @@ namespace {
 // The longest pauses within one change, in whole seconds of the sender's clock.
 constexpr std::uint64_t kPauseBetweenWrites = 60;
 constexpr std::uint64_t kPauseBetweenCalls = 1;
+// An empty file that lasts longer is no mere test for write access.
+constexpr std::uint64_t kProbeSecondsMax = 2;
 // Programs that buffer their output write multiples of this.
 constexpr std::uint64_t kBufferBytes = 4096;
 // After so many changes of a file without a pause, those between two reports are merged.
@@ -241,7 +243,8 @@ void Tracker::edit(const std::string& path, const Step& step) {
     Recent& recent = found->second;
     // Programs create and remove an empty file to see whether they may write.
     const bool probe = !step.after && step.before->content.size() == 0 &&
-                       recent.created_id == recent.current.version.id;
+                       recent.created_id == recent.current.version.id &&
+                       seconds_between(recent.created_time, step.cause.time) <= kProbeSecondsMax;
     if (continues(recent, step)) {
         extend(recent, step);
     } else if (!probe || !withdraw_temporary(path, step.cause.time)) {

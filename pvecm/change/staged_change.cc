@@ -26,6 +26,23 @@ constexpr std::chrono::seconds kChangeLockTimeout{40};
 
 std::string subject_path(const Context& context) { return context.lock_path + ".change"; }
 
+// Trying the lock without quorum would be a failed write, of which health warns. A lock that is
+// taken is still waited for, since its owner may bring the quorum back.
+std::optional<std::string> why_lock_is_futile(const Context& context) {
+    const Cfsd cfsd(context);
+    if (context.cfsd_socket.empty() || cfsd.shows_quorum()) {
+        return std::nullopt;
+    }
+    const std::string reason = cfsd.status().reason;
+    const bool refuses =
+        reason == "no-quorum" || reason == "insufficient" || reason == "device-half";
+    if (!refuses || ClusterLock::is_taken(change_lock(context))) {
+        return std::nullopt;
+    }
+    return "error with cfs lock 'nodelist': no quorum! The files are read-only; pvecm status shows "
+           "why";
+}
+
 }  // namespace
 
 // The name is the one by which release 94bb336 keeps joins apart.
@@ -36,6 +53,7 @@ ClusterLock::Place change_lock(const Context& context) {
 StagedChange::StagedChange(Context& context, std::string subject)
     : context_(context), subject_(std::move(subject)) {
     lock_error_ = check_mounted(context);
+    lock_error_ = lock_error_ ? lock_error_ : why_lock_is_futile(context);
     lock_error_ = lock_error_ ? lock_error_ : take_lock();
 }
 

@@ -8,14 +8,20 @@
 // Exit status: 0 changed; 1 refused, no answer; 255 not wanted, or not in a cluster.
 // Source: pvecm.md 4 (expected), properties.md Q9.
 #include <algorithm>
+#include <array>
+#include <chrono>
 #include <ostream>
 #include <string>
+#include <string_view>
 
 #include "health/journal.h"
+#include "pvecm/cfsd.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/commands/look.h"
 #include "pvecm/lowered_votes.h"
 #include "pvecm/proxmox/proxmox.h"
+#include "totem/core/votes.h"
+#include "totem/process/wait_until.h"
 #include "totemctl/engine/quorum_text.h"
 
 namespace pvecm {
@@ -75,6 +81,20 @@ bool still_the_same(Context& context, const View& before, int& exit_code) {
     return false;
 }
 
+// cfsd learns of the new votes a moment later, and would refuse a script's next write until then.
+void await_cfsd_after_override(const Context& context) {
+    static constexpr std::chrono::seconds kTimeout{5};
+    static constexpr std::array<std::string_view, 8> kPassingReasons{
+        "no-quorum",   "voting",   "earlier-votes", "insufficient",
+        "device-half", "founding", "empty-replica", "exchange"};
+    const auto settled = [&context] {
+        const FilesStatus files = totemctl::health::read_files_status(paths_of(context), kTimeout);
+        return std::ranges::count(kPassingReasons, std::string_view{files.reason}) == 0;
+    };
+    // The votes are set either way.
+    static_cast<void>(totem::process::wait_until(settled, kTimeout));
+}
+
 int set(Context& context, const View& view, std::uint32_t votes) {
     if (const auto error = context.cluster.set_expected(votes)) {
         context.err << error->text << '\n';
@@ -84,6 +104,9 @@ int set(Context& context, const View& view, std::uint32_t votes) {
     context.host.log("expected votes set from " + std::to_string(view.sums.highest_expected) +
                      " to " + std::to_string(votes) + " by " + context.host.operator_name() +
                      "; missing nodes: " + (missing.empty() ? "none" : to_string(missing)));
+    if (!context.cfsd_socket.empty() && totem::Votes::majority_of(votes) <= view.sums.total) {
+        await_cfsd_after_override(context);
+    }
     return kDone;
 }
 

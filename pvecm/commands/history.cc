@@ -399,8 +399,8 @@ int revert(Run& run) {
     if (!removals) {
         return run.fail(removals.error().text);
     }
-    // Nothing shows that it was a directory, unless it is a node's.
-    if (!directory && removals->removals.empty() &&
+    // Nothing shows that it was a directory, unless it is `nodes` or a node's.
+    if (!directory && removals->removals.empty() && named.path != "/nodes" &&
         fs::path(named.path).parent_path() != "/nodes") {
         return run.fail(file.error().text);
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <ostream>
@@ -265,15 +266,66 @@ class Revert {
                                           .on_stderr = true});
     }
 
-    [[nodiscard]] int report() const {
-        list({context_->out, cfsd_.mount(), *values_, {{"path", run_->directory}}});
-        if (const auto& earlier = run_->earlier;
-            earlier && !tree_->resolve(earlier->path) && !plan_.contains(earlier->path)) {
-            context_->err << "Earlier removals ended at " << file_time_text(earlier->time)
+    [[nodiscard]] bool stays_missing(const std::string& path) const {
+        return !tree_->resolve(path) && !plan_.contains(path);
+    }
+
+    void search_history(const std::function<bool(const FileVersion&)>& visit) const {
+        if (const auto done = history_.visit(run_->directory, visit); !done) {
+            context_->err << "warning: more files may be missing: " << done.error().text << '\n';
+        }
+    }
+
+    // Those that have left the directory during the run, or since.
+    void name_moved_files() const {
+        const std::uint64_t start = run_->removals.empty() ? 0 : run_->removals.back().time;
+        std::map<std::string, std::string> moved;
+        search_history([&](const FileVersion& version) {
+            if (version.time + RemovalRun::kPauseSecondsMax < start) {
+                return version.number > run_->removals.back().number;  // clocks may differ
+            }
+            if (version.action == cfs::control::action::kMovedAway &&
+                !version.other.starts_with(run_->directory + '/') && stays_missing(version.path)) {
+                moved.emplace(version.path, version.other);
+            }
+            return true;
+        });
+        if (!moved.empty()) {
+            context_->err << "Files that were moved away, and are not brought back: "
+                          << moved.size() << ". " << file_label(moved.begin()->first)
+                          << " was moved to " << file_label(moved.begin()->second)
+                          << history_.see_log(run_->directory) << '\n';
+        }
+    }
+
+    // The newest one of which a file is still missing.
+    void name_earlier_run() const {
+        const auto& earlier = run_->earlier;
+        if (!earlier) {
+            return;
+        }
+        RemovalRun older{run_->directory, earlier->number};
+        bool found = false;
+        search_history([&](const FileVersion& version) {
+            if (!older.add(version)) {
+                older.removals.assign(1, version);
+            }
+            found = !older.removals.empty() && stays_missing(older.removals.back().path);
+            return !found;
+        });
+        if (found) {
+            const FileVersion& last = older.removals.front();
+            context_->err << "Earlier removals ended at " << file_time_text(last.time)
                           << ". To list them: "
-                          << history_.command("revert", run_->directory, earlier->number)
+                          << history_.command("revert", run_->directory, last.number)
                           << " -dry-run\n";
         }
+    }
+
+    [[nodiscard]] int report() const {
+        list({context_->out, cfsd_.mount(), *values_, {{"path", run_->directory}}});
+        name_moved_files();
+        name_earlier_run();
         if (count(kLost) != 0) {
             context_->err
                 << "Files that the history cannot bring back: " << count(kLost)

@@ -99,6 +99,18 @@ class Revert(FilesTest):
         self.paste(re.search("To list them: (.*) -dry-run", said)[1] + " -yes")
         self.assertEqual(self.read(3, NODE + "/lxc/101.conf"), "old\n")
 
+    def test_no_missing_file_goes_unmentioned(self):
+        self.cluster_of_three()
+        self.edit("mkdir d e sdn; touch d/empty; echo x | tee e/a e/b e/c sdn/old sdn/zones; rm e/a e/b e/c")
+        self.revert(3, "e/c")
+        time.sleep(12)  # the pause that separates two runs
+        self.edit("echo t >e/test; rm -r d e/test sdn/old; mv sdn sdn.old")
+        self.paste(re.search("To list them: (.*) -dry-run", self.revert(3, "e", "-yes"))[1] + " -yes")
+        self.assertEqual(self.listing(3, "e"), ["a", "b", "c", "test"])
+        self.assertNotIn("Earlier", self.revert(3, "e", "-yes"))
+        self.assertIn("restored: /etc/pve/d/empty", self.revert(3, "d", "-yes"))
+        self.assertIn(": 1. sdn/zones was moved to sdn.old/zones", self.revert(3, "sdn", "-yes"))
+
     def test_it_waits_for_the_locks_of_proxmox(self):
         self.cluster_of_three()
         self.edit("mkdir ha sdn")

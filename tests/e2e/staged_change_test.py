@@ -167,6 +167,17 @@ class Move(changes.ChangeTest):
 
 
 @harness.long_only
+class Override(changes.ChangeTest):
+    def test_a_script_can_write_right_after_it(self):
+        lab = self.start(2)
+        lab.stop_daemons(2, ["cfsd", "totemd"])
+        lab.wait_members([1], 60, quorate=False)
+        # cfsd is slow to learn of the new votes.
+        lab.shell(1, """cfsd=$(cat /run/cfsd.pid); kill -STOP $cfsd; (sleep 1; kill -CONT $cfsd) &
+            pvecm expected 1 -yes; echo written >/etc/pve/note""")
+        self.assertEqual(lab.shell(1, "cat /etc/pve/note"), "written\n")
+
+
 class Device(changes.ChangeTest):
     def start_with_device(self):
         lab = self.start(2, spare=1)
@@ -234,6 +245,7 @@ class Device(changes.ChangeTest):
         lab.stop_daemons(3, ["corosync-qnetd", "corosync-qdevic", "totemd", "cfsd"], "KILL")
         lab.wait_members([1, 2], 90, quorate=False)
         self.assertIn("If node3 is off", self.refused(1, "qdevice", "remove"))
+        self.assertNotIn("writing to", lab.shell(1, "cat /var/log/corosync/cfsd.log"))
         self.assertTrue(killed_at(lab, 1, "rmdir", 1, "qdevice", "remove", "-yes"))
         lab.pvecm(1, "qdevice", "remove", "-yes")
         self.assert_no_device([1, 2])

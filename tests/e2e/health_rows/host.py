@@ -60,6 +60,7 @@ def the_host_is_renamed(t):
 @row({1: "file_missing/directory"}, count=1)
 def the_nodes_directory_is_deleted(t):
     t.lab.shell(1, "pvecm updatecerts; rm -r /etc/pve/nodes/node1")
+    t.assertIn("node1: pvecm revert /etc/pve/nodes/node1", t.expect(1, "file_missing")["advice"])
 
 
 @row({1: "file_missing"}, count=1)
@@ -68,6 +69,7 @@ def all_node_directories_are_deleted(t):
     t.systemctl(1, "restart", "cfsd")
     t.wait_healthy()
     t.lab.run(1, "rm", "-r", "/etc/pve/nodes")
+    t.assertIn("node1: pvecm revert /etc/pve/nodes", t.expect(1, "file_missing")["advice"])
 
 
 @row({3: "file_missing/shared-config", 1: "file_missing/shared-config"})
