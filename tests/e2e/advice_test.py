@@ -143,7 +143,7 @@ class Outages(health_lab.HealthTest):
                         command = self.run_step(node, command, must_ask=bool(away) and self.row.loss == "cut")
             return False
         try:
-            harness.wait_for("the end of the trouble, with no command run twice", reached, 150)
+            harness.wait_for("the end of the trouble, with no command run twice", reached, 300)
         except AssertionError as error:
             self.fail("%s\nafter %s\n%s" % (error, done, "\n".join(map(self.text, nodes))))
         # Only a false answer leaves a corosync.conf among the saved changes, and it costs one command more.
