@@ -166,7 +166,6 @@ class Move(changes.ChangeTest):
             self.assertEqual(lab.shell(node, "cat %s*" % KEY), "quorate test key " * 16)
 
 
-@harness.long_only
 class Override(changes.ChangeTest):
     def test_a_script_can_write_right_after_it(self):
         lab = self.start(2)
@@ -178,6 +177,7 @@ class Override(changes.ChangeTest):
         self.assertEqual(lab.shell(1, "cat /etc/pve/note"), "written\n")
 
 
+@harness.long_only
 class Device(changes.ChangeTest):
     def start_with_device(self):
         lab = self.start(2, spare=1)
@@ -246,7 +246,8 @@ class Device(changes.ChangeTest):
         lab.wait_members([1, 2], 90, quorate=False)
         self.assertIn("If node3 is off", self.refused(1, "qdevice", "remove"))
         self.assertNotIn("writing to", lab.shell(1, "cat /var/log/corosync/cfsd.log"))
-        self.assertTrue(killed_at(lab, 1, "rmdir", 1, "qdevice", "remove", "-yes"))
+        self.assertTrue(killed_at(lab, 1, "mkdir", 1, "qdevice", "remove", "-yes"))
+        lab.shell(1, "test -d /etc/corosync/qdevice && ! grep device " + CONF)  # half done
         lab.pvecm(1, "qdevice", "remove", "-yes")
         self.assert_no_device([1, 2])
         changes.start_arbiter(lab, 3)
