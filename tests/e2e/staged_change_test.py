@@ -168,12 +168,12 @@ class Move(changes.ChangeTest):
 
 class Override(changes.ChangeTest):
     def test_a_script_can_write_right_after_it(self):
-        lab = self.start(2)
-        lab.stop_daemons(2, ["cfsd", "totemd"])
+        lab = self.start(3)
+        for node in 2, 3:
+            lab.stop_daemons(node, ["totemd", "cfsd"], "KILL")
         lab.wait_members([1], 60, quorate=False)
-        # cfsd is slow to learn of the new votes.
-        lab.shell(1, """cfsd=$(cat /run/cfsd.pid); kill -STOP $cfsd; (sleep 1; kill -CONT $cfsd) &
-            pvecm expected 1 -yes; echo written >/etc/pve/note""")
+        # For the first 3 s of a ring, cfsd would make the write wait.
+        lab.shell(1, "sleep 4; pvecm expected 1 -yes; echo written >/etc/pve/note")
         self.assertEqual(lab.shell(1, "cat /etc/pve/note"), "written\n")
 
 

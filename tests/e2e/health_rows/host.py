@@ -57,17 +57,23 @@ def the_host_is_renamed(t):
     t.lab.shell(1, "hostname node1")
 
 
+def add_guest_with_history(t):
+    t.lab.shell(1, "mount -o remount,size=256m /var/lib/pve-cluster")
+    t.lab.shell(1, "pvecm updatecerts; echo guest >/etc/pve/lxc/100.conf")
+    t.systemctl(1, "restart", "cfsd")
+    t.wait_healthy()
+
+
 @row({1: "file_missing/directory"}, count=1)
 def the_nodes_directory_is_deleted(t):
-    t.lab.shell(1, "pvecm updatecerts; rm -r /etc/pve/nodes/node1")
+    add_guest_with_history(t)
+    t.lab.shell(1, "rm -r /etc/pve/nodes/node1")
     t.assertIn("node1: pvecm revert /etc/pve/nodes/node1", t.expect(1, "file_missing")["advice"])
 
 
 @row({1: "file_missing"}, count=1)
 def all_node_directories_are_deleted(t):
-    t.lab.pvecm(1, "updatecerts")
-    t.systemctl(1, "restart", "cfsd")
-    t.wait_healthy()
+    add_guest_with_history(t)
     t.lab.run(1, "rm", "-r", "/etc/pve/nodes")
     t.assertIn("node1: pvecm revert /etc/pve/nodes", t.expect(1, "file_missing")["advice"])
 
