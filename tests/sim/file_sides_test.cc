@@ -90,7 +90,7 @@ std::string verdict_without_a_write(bool overridden, bool other_votes) {
     const auto load = [&](std::uint32_t node, NodeMask listed) {
         config.listed = listed;
         const auto votes = static_cast<std::uint32_t>(count_of(listed));
-        FileVotes loaded{h.at(node), votes, votes};
+        FileVotes loaded{PartedCluster::at(node), votes, votes};
         loaded.config = &config;
         h.publish(loaded);
     };

@@ -81,8 +81,9 @@ std::optional<ValueUpdate> StatusValues::take_unsent() {
 }
 
 void StatusValues::resend_all() {
+    const bool forgets = TOTEM_MUTANT(status_outlives_node);
     for (const std::string& key : tombstones_) {
-        if (!TOTEM_MUTANT(status_outlives_node)) {
+        if (!forgets) {
             removed_.add(key);
         }
     }

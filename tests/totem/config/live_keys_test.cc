@@ -40,17 +40,17 @@ void expect_all_values_as_in_file(const std::string& name) {
 }
 
 TEST(LiveKeys, HaveTheEffectAndTheChecksOfTheirLines) {
-    unsigned live = 0;
+    std::vector<std::string> names;
     for (const auto& options : all_options()) {
         for (const Option& option : options) {
-            const std::string name = std::string(option.section) + '.' + std::string(option.name);
-            if (is_live_key(name)) {
-                ++live;
-                expect_all_values_as_in_file(name);
-            }
+            names.push_back(std::string(option.section) + '.' + std::string(option.name));
         }
     }
-    EXPECT_EQ(live, 48U);
+    std::erase_if(names, [](const std::string& name) { return !is_live_key(name); });
+    EXPECT_EQ(names.size(), 48U);
+    for (const std::string& name : names) {
+        expect_all_values_as_in_file(name);
+    }
 }
 
 TEST(LiveKeys, NoSingleNodeEndsItsLeasesOrChangesTheDevice) {
