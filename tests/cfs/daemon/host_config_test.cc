@@ -117,7 +117,7 @@ class HostConfigTest : public ::testing::Test {
 TEST_F(HostConfigTest, ReadsTwoNetworksWithoutTransportAsTotemdDoes) {
     const std::string old_style =
         "totem {\nversion: 2\ncluster_name: testcl\nconfig_version: 6\nsecauth: on\n"
-        "rrp_mode: passive\n}\n"
+        "rrp_mode: passive\n}\nquorum {\nprovider: corosync_votequorum\n}\n"
         "nodelist {\nnode {\nnodeid: 1\nring0_addr: 10.81.0.11\nring1_addr: 10.82.0.11\n}\n}\n";
     std::ofstream(directory_ + "/authkey") << std::string(256, 'k');
     ::chmod((directory_ + "/authkey").c_str(), 0400);
