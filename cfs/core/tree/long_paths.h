@@ -26,22 +26,24 @@ inline constexpr std::size_t kTreePathBytesMax = 4096;
                                              std::size_t top_bytes = 0) {
     std::vector<std::pair<Inode, std::size_t>> directories{{top, top_bytes}};
     EntryRef found;
+    std::size_t before_name = 0;
+    const auto visit = [&](const EntryRef& entry) {
+        if (before_name + entry->name.size() > kTreePathBytesMax) {
+            found = entry;
+        } else if (entry->is_directory()) {
+            directories.emplace_back(entry->inode, before_name + entry->name.size());
+        }
+        return !found;
+    };
     while (!found && !directories.empty()) {
         const Inode directory = directories.back().first;
-        const std::size_t before_name = directories.back().second + 1;
+        before_name = directories.back().second + 1;
         directories.pop_back();
         if (before_name + tree.limits().name_bytes_max <= kTreePathBytesMax &&
             tree.subdirectories(directory) == 0) {
             continue;  // spares the visit of nearly all files
         }
-        tree.visit_children(directory, {}, [&](const EntryRef& entry) {
-            if (before_name + entry->name.size() > kTreePathBytesMax) {
-                found = entry;
-            } else if (entry->is_directory()) {
-                directories.emplace_back(entry->inode, before_name + entry->name.size());
-            }
-            return !found;
-        });
+        tree.visit_children(directory, {}, visit);
     }
     return found;
 }
