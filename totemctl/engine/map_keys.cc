@@ -56,12 +56,14 @@ totem::Result<MapKeys, DoorError> read_keys(const std::string& prefix) {
         }
     }
     for (const std::string& name : in_force) {
-        if (MapValue value; map.get(name, value) == CS_OK) {
-            const std::string setting = name.substr(totem::kInForcePrefix.size());
-            found.erase(setting);
-            if (const std::string text = value_text(value); !text.empty()) {
-                found[setting] = text;
-            }
+        MapValue value;
+        if (map.get(name, value) != CS_OK) {
+            continue;
+        }
+        const std::string setting = name.substr(totem::kInForcePrefix.size());
+        found.erase(setting);
+        if (const std::string text = value_text(value); !text.empty()) {
+            found[setting] = text;
         }
     }
     return found;
