@@ -204,7 +204,7 @@ class Refused(OfflineTest):
                 ("s/token:.*/token: soon/", "/run/new:8: .*soon"),
                 ("s/10.99.0.2/10.99.0.22/", "node2: .*10.99.0.22"),
                 (r"s/provider.*/&\n  expected_votes: 5/", "would have no quorum"),
-                ("/provider/d", "needs quorum.provider"),
+                ("/provider/d", "drops the quorum provider"),
                 ("s/nodeid: 2/nodeid: 7/", "leaves out nodes that are running: node2"),
                 ("s/node2/node3/; s/10.99.0.2/10.99.0.3/", "node3: it is in no cluster"),
                 ("s/name: lab/name: other/; s/node2/10.99.0.2/", "both the cluster's name and its nodes")):
