@@ -48,6 +48,7 @@ class LongPaths(files.FilesTest):
     @harness.long_only
     def test_a_longer_path_from_release_0_8_is_named_and_can_be_shortened_or_removed(self):
         self.ring([OURS] * 2, token=3000)
+        self.pvecm(1, "backup", "/run/early")
         self.stop(2)
         self.lab.programs[2] = harness.released("07e6ad37")
         self.start(2)
@@ -59,6 +60,8 @@ class LongPaths(files.FilesTest):
             self.wait_writable([1, 2])
             wait_for("the problem", self.is_reported, 20)
             self.assertIn("/etc/pve/top/", self.pvecm(1, "explain", check=False))
+            for words in ("backup", "/run/deep"), ("restore", "/run/early", "-yes"):
+                self.assertIn('It begins with "/top/', self.pvecm(1, *words, check=False))
             self.in_mount(1, remedy)
             wait_for("its end", lambda: not self.is_reported(), 20)
             self.pvecm(1, "backup", "/run/backup%d" % number)

@@ -91,11 +91,6 @@ class Takeover(files.FilesTest):
             self.assertEqual(self.shell(1, LISTING), before)
         self.assertIn(error, self.shell(1, "! %s --database /run/bad/cfs.db --import-pmxcfs 2>&1" % files.CFSD))
 
-        self.shell(1, "mkdir -p /etc/pve/deep" + ("/" + "d" * 200) * 21)
-        for words in ("backup", "/run/deep.db"), ("restore", "/run/backup.db", "-yes"):
-            self.assertIn('It begins with "/deep/ddd', self.pvecm(1, *words, status=1))
-        self.shell(1, "rm -r /etc/pve/deep")
-
     def catch_up_without_a_copy(self):
         self.stop(3)
         self.write(1, "missed", "x")
