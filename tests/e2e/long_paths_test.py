@@ -61,7 +61,7 @@ class LongPaths(files.FilesTest):
             wait_for("the problem", self.is_reported, 20)
             self.assertIn("/etc/pve/top/", self.pvecm(1, "explain", check=False))
             for words in ("backup", "/run/deep"), ("restore", "/run/early", "-yes"):
-                self.assertIn('It begins with "/top/', self.pvecm(1, *words, check=False))
+                self.assertIn('It begins with "/top/', self.pvecm(1, *words, status=1))
             self.in_mount(1, remedy)
             wait_for("its end", lambda: not self.is_reported(), 20)
             self.pvecm(1, "backup", "/run/backup%d" % number)
