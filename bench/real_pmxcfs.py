@@ -52,7 +52,7 @@ def measure(cluster: harness.Cluster, replace: Callable[[int, float], dict[str, 
                                   *options.work, timeout=600 + len(options.work) * options.seconds))
     times = {work: statistics.median(run["times"]) for work, run in runs.items()}
     for writers in options.writers:
-        times["%d writers, by file" % writers] = 1000 / replace(writers, options.seconds)["rate"]
+        times["replace, %d at once" % writers] = 1000 / replace(writers, options.seconds)["rate"]
     return times
 
 
@@ -61,6 +61,6 @@ def show(rounds: list[list[Times]], nodes: int) -> None:
     print("| nodes | work | cfsd, ms | pmxcfs, ms | speed of cfsd / pmxcfs |\n| --- | --- | --- | --- | --- |")
     for work in rounds[0][0]:
         columns = zip(*((ours[work], peer[work], peer[work] / ours[work]) for ours, peer in rounds))
-        cells = ("%.3g (%.3g-%.3g)" % (statistics.median(each), min(each), max(each)) for each in columns)
+        cells = ("%.3f (%.3f-%.3f)" % (statistics.median(each), min(each), max(each)) for each in columns)
         print("| %d | %s | %s |" % (nodes, work, " | ".join(cells)))
     print(flush=True)
