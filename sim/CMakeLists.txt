@@ -53,7 +53,7 @@ quorate_shell(sim_machines
     node/sim_node_effects.cc node/sim_node_files.cc node/sim_node_frames.cc node/stack_machine.cc node/store_disk.cc
     node/store_host.cc
     cluster/administrator.cc cluster/arbiter.cc cluster/fault_injector.cc cluster/quorum_device.cc
-    cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc cluster/sleepers.cc cluster/images.cc cluster/plan_check.cc
+    cluster/link_move.cc cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc cluster/sleepers.cc cluster/images.cc cluster/plan_check.cc
     node/config_host.cc node/config_text.cc node/tree_config.cc workload/pmxcfs_program.cc workload/ha_service.cc
     DEPENDS sim_model cfs_config reconfig_change reconfig_rejoin totem_config totem_doors votequorum_doors totem_seal)
 sim_hide(sim_machines checkers ${runner_folders})
@@ -80,7 +80,7 @@ quorate_shell(quorate_sim
     experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
     experiment/scenario_file.cc experiment/limits.cc experiment/narration.cc experiment/omissions.cc experiment/run.cc experiment/setup.cc
     experiment/state_log.cc experiment/steady_load.cc experiment/timeline.cc experiment/timeline_tables.cc
-    scenario/shares.cc world/moment_traps.cc world/settling.cc world/true_problems.cc
+    scenario/shares.cc world/strikes.cc world/settling.cc world/true_problems.cc
     experiment/experiment.cc experiment/gaps.cc experiment/reason.cc experiment/story.cc experiment/story_text.cc
     DEPENDS sim_machines sim_checkers health_core Threads::Threads)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

@@ -141,12 +141,32 @@ struct FaultInjector::NodeEffects {
             node.client(kCfsd).poke(now);
         }
     }
+    void begin(const fault::WriteBurst& burst) const {
+        if (node.files() != nullptr) {
+            node.files()->callers().hurry(now, burst.calls);
+            node.client(kCfsd).poke(now);
+        }
+    }
     void begin(const fault::Churn& /*churn*/) const {
         if (node.files() != nullptr) {
             node.files()->churner().begin();
             node.client(kCfsd).poke(now);
         }
     }
+
+    template <typename Value>
+    void reload(void (NodeNetworks::*set)(Value), Value value) const {
+        if (node.networks() != nullptr) {
+            (node.networks()->*set)(value);
+            node.follow_networks(now);
+        }
+    }
+    void begin(const fault::SetToken& set) const { reload(&NodeNetworks::set_token, set.percent); }
+    void end(const fault::SetToken& /*set*/) const { reload(&NodeNetworks::set_token, 100U); }
+    void begin(const fault::PreferNetwork& set) const {
+        reload(&NodeNetworks::prefer, set.network);
+    }
+    void end(const fault::PreferNetwork& /*set*/) const { reload(&NodeNetworks::prefer, {}); }
 
     void delay_syncs(bool delay) const {
         if (node.config_host() != nullptr) {
@@ -273,9 +293,6 @@ void FaultInjector::follow_networks() {
 }
 
 void FaultInjector::tell_reach() {
-    if (!only_partitions(world_.options.profile)) {
-        return;
-    }
     ReachChanged event{{now_, 0, 0}, world_.wire.network().graph()};
     for (std::uint32_t node = 0; node < world_.options.nodes; ++node) {
         event.paused |= (*nodes_)[node]->paused() ? mask_of(node) : 0;

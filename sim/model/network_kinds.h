@@ -213,6 +213,39 @@ struct RemoveNetwork {
     Fields fields() { return {{"nodes", nodes}, {"network", network}}; }
 };
 
+// As if it were the only link. The next network is the spare link, and is absent before and after.
+struct MoveLink {
+    static constexpr std::string_view kName = "move-link";
+    static constexpr std::string_view kSentence =
+        "reloads, which reach {early} first, give new addresses to the link";
+    NodeMask early = 0;
+    Network network{};
+
+    Fields fields() { return {{"early", early}, {"network", network}}; }
+};
+
+// Until the fault ends or totemd restarts, as with the next.
+struct PreferNetwork {
+    static constexpr std::string_view kName = "prefer-network";
+    static constexpr std::string_view kSentence = "a reload makes {nodes} prefer the link";
+    static constexpr std::uint8_t kPriority = UINT8_MAX;
+    NodeMask nodes = 0;
+    Network network{};
+
+    Fields fields() { return {{"nodes", nodes}, {"network", network}}; }
+};
+
+// The checkers' deadlines follow from the run's own timers, so it cannot raise them.
+struct SetToken {
+    static constexpr std::string_view kName = "set-token";
+    static constexpr std::string_view kSentence =
+        "a reload lowers the token timeout to {percent} % on {nodes}";
+    NodeMask nodes = 0;
+    std::uint32_t percent = 100;
+
+    Fields fields() { return {{"nodes", nodes}, {"percent", percent, 50, 100}}; }
+};
+
 // The cut holds until the fault ends. Nodes in neither set restart when it begins.
 struct CutAtRecord {
     static constexpr std::string_view kName = "cut-at-record";

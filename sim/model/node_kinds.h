@@ -240,6 +240,16 @@ struct AddFiles {
     }
 };
 
+struct WriteBurst {
+    static constexpr std::string_view kName = "write-burst";
+    static constexpr std::string_view kSentence =
+        "the callers on {nodes} make {calls} calls without a pause";
+    NodeMask nodes = 0;
+    std::uint32_t calls = 0;
+
+    Fields fields() { return {{"nodes", nodes}, {"calls", calls, 0, 1000}}; }
+};
+
 struct Churn {
     static constexpr std::string_view kName = "churn";
     static constexpr std::string_view kSentence =
@@ -249,7 +259,7 @@ struct Churn {
     Fields fields() { return {{"nodes", nodes}}; }
 };
 
-// While it lasts, it hits each of its nodes once, at a moment that is too short to draw.
+// While it lasts, it hits each of its nodes once, like a strike. Only seed files have it.
 struct Trap {
     static constexpr std::string_view kName = "trap";
     static constexpr std::string_view kSentence =

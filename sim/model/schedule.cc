@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/model/moments.h"
+
 namespace sim {
 
 namespace {
@@ -30,7 +32,24 @@ std::string fill(std::string_view place, const fault::Fields& fields) {
     return text;
 }
 
+// Those of its kind, and then those of its triggers.
+fault::Fields all_fields(Fault& fault) {
+    fault::Fields fields = fault.fields();
+    for (std::size_t place = 0; place < fault.triggers.size(); ++place) {
+        std::ranges::copy(fault.triggers[place].fields(place), std::back_inserter(fields));
+    }
+    return fields;
+}
+
 }  // namespace
+
+fault::Fields Trigger::fields(std::size_t place) {
+    const bool first = place == 0;
+    return {{first ? "on" : "then", moment, kMomentNames},
+            {first ? "on_nodes" : "then_nodes", nodes},
+            {first ? "on_within" : "then_within", within},
+            {first ? "on_delay" : "then_delay", delay}};
+}
 
 std::string_view Fault::name() const {
     return std::visit([](const auto& each) { return each.kName; }, kind);
@@ -67,7 +86,7 @@ Schedule expand_flaps(const Schedule& schedule) {
     Schedule expanded;
     for (const Fault& fault : schedule) {
         const auto* const flap = fault.as<fault::Flap>();
-        if (flap == nullptr) {
+        if (flap == nullptr || !fault.triggers.empty()) {
             expanded.push_back(fault);
             continue;
         }
@@ -82,8 +101,12 @@ Schedule expand_flaps(const Schedule& schedule) {
 
 std::string explain(const Fault& fault) {
     Fault copy = fault;
-    const fault::Fields fields = copy.fields();
-    std::string out(std::visit([](const auto& each) { return each.kSentence; }, fault.kind));
+    const fault::Fields fields = all_fields(copy);
+    constexpr std::array<const char*, Trigger::kPerFault + 1> kWhen{
+        "", "{on_delay} after {on} on {on_nodes}, ",
+        "after {on} on {on_nodes}, and {then_delay} after {then} on {then_nodes}, "};
+    std::string out = kWhen.at(fault.triggers.size());
+    out += std::visit([](const auto& each) { return each.kSentence; }, fault.kind);
     for (std::size_t open = out.find('{'); open != std::string::npos; open = out.find('{')) {
         const std::size_t length = out.find('}', open) - open;
         out.replace(open, length + 1, fill(out.substr(open + 1, length - 1), fields));
@@ -101,7 +124,7 @@ std::string describe(const Fault& fault) {
                       fault::time_text(fault.at) + "\"\nfor = \"" + fault::time_text(fault.lasts) +
                       "\"\n";
     Fault copy = fault;
-    for (const Field& field : copy.fields()) {
+    for (const Field& field : all_fields(copy)) {
         if (given(field)) {
             out += std::string(field.key) + " = " + field.toml() + "\n";
         }
@@ -117,14 +140,19 @@ Fault simplified(Fault fault, const std::function<bool(const Fault&)>& suffices)
             field.set(before);
         }
     };
-    fault::Fields fields = fault.fields();
+    for (std::size_t place = fault.triggers.size(); place-- > 0;) {
+        Fault sooner = fault;
+        sooner.triggers.erase(sooner.triggers.begin() + static_cast<std::ptrdiff_t>(place));
+        fault = suffices(sooner) ? sooner : fault;
+    }
+    fault::Fields fields = all_fields(fault);
     fields.emplace_back("for", fault.lasts);
     for (const Field& field : fields) {
         if (field.type == Field::Type::kNodes) {
             for (std::uint32_t node = 0; node < kNodesMax; ++node) {
                 attempt(field, field.get() & ~mask_of(node));
             }
-        } else if (field.type != Field::Type::kNetwork) {
+        } else if (field.type != Field::Type::kNetwork && field.words != kMomentNames) {
             attempt(field, 0);
         }
         if (field.type == Field::Type::kCount || field.type == Field::Type::kTime) {

@@ -41,14 +41,33 @@ using FaultKind = std::variant<
     fault::CutAtRecord, fault::LargeMessage, fault::Idle, fault::Churn,
     fault::EditOptions, fault::EditByHand, fault::SlowLine, fault::AddFiles, fault::DiskDamage,
     fault::Trap, fault::Sleep, fault::Interrupt, fault::RunFull,
-    fault::UnsyncedConfig, fault::Restore
+    fault::UnsyncedConfig, fault::Restore,
+    fault::WriteBurst, fault::MoveLink, fault::PreferNetwork, fault::SetToken
     >;
 // clang-format on
+
+// Its place among the names in moments.h.
+enum class Moment : std::uint8_t {};
+
+// Waits until one of `nodes` reaches the moment, and then for `delay`.
+struct Trigger {
+    static constexpr std::size_t kPerFault = 2;
+
+    Moment moment{};
+    NodeMask nodes = 0;
+    Duration within{};  // the fault is dropped if the moment takes longer; 0: no limit
+    Duration delay{};
+
+    // Its keys in a file depend on its place among a fault's triggers.
+    [[nodiscard]] fault::Fields fields(std::size_t place);
+};
 
 struct Fault {
     Duration at{};
     Duration lasts{};
     FaultKind kind{};
+    // With these it is a strike: from `at` on it waits for each in turn, and only then begins.
+    std::vector<Trigger> triggers{};
 
     template <typename... Kinds>
     [[nodiscard]] bool is() const {
@@ -78,13 +97,13 @@ using Schedule = std::vector<Fault>;
 // One of each, in the order of FaultKind.
 [[nodiscard]] const std::vector<FaultKind>& fault_kinds();
 [[nodiscard]] Schedule draw_schedule(const Options& options);
-// The same schedule with a series of cuts in the place of each flap.
+// The same schedule with a series of cuts in the place of each flap that has no trigger.
 [[nodiscard]] Schedule expand_flaps(const Schedule& schedule);
 // What it does, in words: "20 per mille of the frames from [1] to [2, 3] are lost".
 [[nodiscard]] std::string explain(const Fault& fault);
 // The keys of its table in a seed file, one a line.
 [[nodiscard]] std::string describe(const Fault& fault);
-// Tries a shorter time, fewer nodes and smaller values, and keeps each that `suffices` accepts.
+// Tries fewer triggers and nodes, and smaller values, and keeps each that `suffices` accepts.
 [[nodiscard]] Fault simplified(Fault fault, const std::function<bool(const Fault&)>& suffices);
 
 }  // namespace sim

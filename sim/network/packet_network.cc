@@ -110,14 +110,16 @@ Graph PacketNetwork::graph() const {
 }
 
 bool PacketNetwork::carries_rings() const {
-    return (relays_ || transitive()) && every_pair([this](std::uint32_t a, std::uint32_t b) {
+    // Nodes with different timers do not relay for each other.
+    const bool relays = relays_ && token_changes_ == 0;
+    return (relays || transitive()) && every_pair([this, relays](std::uint32_t a, std::uint32_t b) {
                bool carries = false;
                for (std::uint32_t network = 0; network < networks_; ++network) {
                    const Direction path{network, a, b};
                    carries =
                        carries || (passes(path) == connected(a, b) && !hinders_rings(pairs_[path]));
                }
-               return carries && (relays_ || connected(a, b) == connected(b, a));
+               return carries && (relays || connected(a, b) == connected(b, a));
            });
 }
 
@@ -262,6 +264,7 @@ struct PacketNetwork::Change {
 
     template <typename Kind>
     void operator()(const Kind& /*of no network*/) const {}
+    void operator()(const fault::SetToken& /*change*/) const { net.token_changes_ += sign; }
     void operator()(const fault::Loss& loss) const {
         for (Pair* link : pairs(loss.paths)) {
             link->loss_per_mille += share(loss.per_mille);
@@ -360,6 +363,7 @@ void PacketNetwork::end(const Fault& fault) { Change{*this, -1}.apply(fault); }
 void PacketNetwork::heal(NodeMask core) {
     core_ = core;
     loss_per_mille_ = 0;
+    token_changes_ = 0;
     for (const Direction path : all_directions(networks_, nodes_)) {
         Pair& link = pairs_[path];
         const auto sent = link.sent;

@@ -144,7 +144,8 @@ class PacketNetwork {
     std::uint32_t nodes_;
     std::uint32_t networks_;
     bool multicast_;
-    bool relays_;  // every node runs the link layer
+    bool relays_;                     // every node runs the link layer
+    std::int32_t token_changes_ = 0;  // that last now
     Latency latency_;
     std::uint32_t loss_per_mille_;
     Duration commit_;

@@ -16,7 +16,9 @@ NodeNetworks::NodeNetworks(const Options& options, const totem::RingConfig& ring
       node_(totem::raw(ring.self) - 1),
       overhead_(kPacketHeaderBytes + (options.sealed ? SealedPort::overhead() : 0)),
       priorities_(options.networks.priorities),
-      knet_(options.networks.knet) {
+      knet_(options.networks.knet),
+      ring_(ring),
+      detection_(options.networks.detection) {
     config_.self = ring.self;
     for (std::uint32_t node = 0; node < options.nodes; ++node) {
         config_.nodes.push_back(id_of(node));
@@ -29,6 +31,14 @@ NodeNetworks::NodeNetworks(const Options& options, const totem::RingConfig& ring
 }
 
 std::optional<totem::group::StackInput> NodeNetworks::next_change() {
+    if (std::exchange(ring_changed_, false)) {
+        totem::RingConfig ring = ring_;
+        config_.token = ring.token = ring_.token * token_percent_ / 100;
+        ring.consensus = ring_.consensus * token_percent_ / 100;
+        config_.detection = detection_ * token_percent_ / 100;
+        config_changed_ = true;
+        return totem::Input{totem::Reconfigure{ring}};
+    }
     for (totem::link::Network& known : config_.networks) {
         const bool up = network_->interface_up(node_, static_cast<std::uint32_t>(known.id));
         if (known.up != up) {
@@ -39,19 +49,22 @@ std::optional<totem::group::StackInput> NodeNetworks::next_change() {
     std::vector<totem::link::Network> wanted;
     for (std::uint32_t index = 0; index < kNetworksMax; ++index) {
         if ((network_->configured(node_) >> index & 1U) != 0) {
-            wanted.push_back({static_cast<totem::LinkId>(index),
-                              network_->interface_up(node_, index), overhead_,
-                              priorities_.at(index)});
+            wanted.push_back(
+                {static_cast<totem::LinkId>(index), network_->interface_up(node_, index), overhead_,
+                 preferred_ == index ? fault::PreferNetwork::kPriority : priorities_.at(index)});
         }
     }
     const auto id = &totem::link::Network::id;
-    if (!std::exchange(nodes_changed_, false) &&
+    if (!std::exchange(config_changed_, false) &&
         std::ranges::equal(wanted, config_.networks, {}, id, id)) {
         return std::nullopt;
     }
     config_.networks = wanted;
     if (knet_) {
         totem::knet::Config below = *knet_;
+        if (preferred_) {
+            below.links.at(*preferred_).priority = fault::PreferNetwork::kPriority;
+        }
         std::erase_if(below.links, [this](const auto& link) { return !has(link.id); });
         totem::link::run_on_knet(config_, below);
     }
@@ -65,7 +78,15 @@ void NodeNetworks::set_nodes(NodeMask listed) {
             config_.nodes.push_back(id_of(node));
         }
     }
-    nodes_changed_ = true;
+    config_changed_ = true;
+}
+
+void NodeNetworks::set_token(std::uint32_t percent) {
+    ring_changed_ = std::exchange(token_percent_, percent) != percent || ring_changed_;
+}
+
+void NodeNetworks::prefer(fault::Network network) {
+    config_changed_ = std::exchange(preferred_, network) != network || config_changed_;
 }
 
 bool NodeNetworks::has(totem::LinkId link) const {

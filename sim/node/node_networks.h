@@ -22,6 +22,9 @@ class NodeNetworks {
     [[nodiscard]] std::optional<totem::group::StackInput> next_change();
     // The node list, from the next change on.
     void set_nodes(NodeMask listed);
+    // Likewise the timeouts, as a share of the run's own, and the network of the highest priority.
+    void set_token(std::uint32_t percent);
+    void prefer(fault::Network network);
     // The node has a socket on this network.
     [[nodiscard]] bool has(totem::LinkId link) const;
     // The frame that the ring may get from `frame`: itself, the one whose last missing fragment it
@@ -36,7 +39,12 @@ class NodeNetworks {
     decltype(Networks::priorities) priorities_;
     std::optional<totem::knet::Config> knet_;
     totem::link::Config config_;
-    bool nodes_changed_ = false;
+    totem::RingConfig ring_;               // as at the start
+    std::chrono::milliseconds detection_;  // likewise
+    std::uint32_t token_percent_ = 100;
+    fault::Network preferred_;
+    bool ring_changed_ = false;
+    bool config_changed_ = false;
     totem::FramePool pool_;  // before what refers to it
     totem::link::Reassembler reassembler_{pool_};
 };

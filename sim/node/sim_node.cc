@@ -241,6 +241,10 @@ void SimNode::heal(Instant now) {
     ring_ids_.heal({now, index_, life_});
     busy_until_ = std::min(busy_until_, now + service_);
     heal_files(now);
+    if (networks_ != nullptr) {
+        networks_->set_token(100);
+        networks_->prefer({});
+    }
     if (config_host_ != nullptr) {
         config_host_->set_full(false);
         config_host_->delay_syncs(now, false);

@@ -103,6 +103,8 @@ class SimNode {
     [[nodiscard]] const std::optional<Configured>& configuration() const { return configuration_; }
     // The host's corosync.conf, which the daemon reads at its next start or reload.
     [[nodiscard]] ClusterConfig& config_file() noexcept { return host_files_.config; }
+    // Null unless it runs the link layer. Call follow_networks() after a change.
+    [[nodiscard]] NodeNetworks* networks() const noexcept { return networks_.get(); }
     // Null outside the config profiles.
     [[nodiscard]] ConfigHost* config_host() const noexcept { return config_host_.get(); }
     [[nodiscard]] std::uint32_t life() const noexcept { return life_; }

@@ -59,6 +59,12 @@ void read_field(const TomlTable& table, std::string_view key, const Field& field
 void read_named_fields(const TomlTable& table, Fault& fault, ClusterSize size) {
     fault::Fields fields{{"at", fault.at}, {"for", fault.lasts}};
     std::ranges::copy(fault.fields(), std::back_inserter(fields));
+    if (table.has("on")) {
+        fault.triggers.resize(table.has("then") ? 2 : 1, {.nodes = all_nodes(size.nodes)});
+    }
+    for (std::size_t place = 0; place < fault.triggers.size(); ++place) {
+        std::ranges::copy(fault.triggers[place].fields(place), std::back_inserter(fields));
+    }
     std::string keys = "kind";
     for (const Field& field : fields) {
         keys.append(", ").append(field.key);
@@ -199,9 +205,9 @@ Fault read_fault(const TomlTable& table, std::uint32_t nodes, std::uint32_t netw
     Fault fault = *found;
     (has_older_form(table) ? read_older_fields : read_named_fields)(table, fault,
                                                                     {nodes, networks});
-    const auto* const removal = fault.as<fault::RemoveNetwork>();
-    if (removal != nullptr && (!removal->network || networks == 1)) {
-        table.fail("remove-network must name one of several networks");
+    if (fault.is<fault::RemoveNetwork, fault::MoveLink, fault::PreferNetwork>() &&
+        (!table.has("network") || networks == 1)) {
+        table.fail(std::string(fault.name()) + " must name one of several networks");
     }
     return fault;
 }

@@ -19,7 +19,7 @@ struct NetworksChanged {
     Where where;
     const NetworkState* state = nullptr;  // valid while the event is published
 };
-// A fault began or ended in a run of only_partitions(). No node's event.
+// A fault began or ended. No node's event.
 struct ReachChanged {
     Where where;
     Graph graph;

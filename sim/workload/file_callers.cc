@@ -59,6 +59,13 @@ void FileCallers::start(Instant now) {
     }
 }
 
+void FileCallers::hurry(Instant now, std::uint32_t calls) {
+    hurried_ = calls;
+    for (Caller& caller : callers_) {
+        caller.due = std::min(caller.due, now);
+    }
+}
+
 void FileCallers::probe(Instant now) {
     ++probes_;
     callers_.back().due = now;
@@ -87,7 +94,9 @@ std::optional<FileCallers::Act> FileCallers::act(Instant now, const cfs::TreeVie
         }
         const std::uint64_t h = draw(options_->seed, Purpose::kFiles, (node_ << 8U) | i, ++acts_);
         const Latency think{options_->files.think / 8, options_->files.think, Tail::kExponential};
-        caller.due = now + std::max(Duration{milliseconds{1}}, sample(think, mix(h)));
+        hurried_ -= hurried_ > 0 ? 1 : 0;
+        const Duration pause = hurried_ > 0 ? Duration{} : sample(think, mix(h));
+        caller.due = now + std::max(Duration{milliseconds{1}}, pause);
         Act act{i, 0, nullptr};
         wish_ = std::make_shared<FileWish>();
         Request change;

@@ -37,6 +37,8 @@ class FileCallers {
     [[nodiscard]] bool stopped() const noexcept { return stopped_; }
     // Until then callers only read and use locks.
     void idle_until(Instant end) { idle_until_ = std::max(idle_until_, end); }
+    // The next so many calls follow each other at once.
+    void hurry(Instant now, std::uint32_t calls);
     // One more caller, that makes one file and is never refused in a healthy cluster.
     void probe(Instant now);
 
@@ -97,6 +99,7 @@ class FileCallers {
     std::vector<Caller> callers_;  // the last one is for probes
     std::uint64_t tickets_ = 0;
     std::uint64_t acts_ = 0;
+    std::uint32_t hurried_ = 0;  // calls that are still to come
     bool stopped_ = false;
     Instant idle_until_{};
     std::uint32_t probes_ = 0;

@@ -6,10 +6,12 @@
 #include <utility>
 
 #include "sim/checkers/all.h"
+#include "sim/cluster/link_move.h"
 #include "sim/model/random.h"
 #include "sim/node/config_text.h"
 #include "sim/world/confirmation_check.h"
 #include "sim/world/health_check.h"
+#include "sim/world/strikes.h"
 
 namespace sim {
 
@@ -33,7 +35,7 @@ World::World(const Options& options, const Schedule& schedule)
       wire_(options_, queue_),
       faults_({options_, queue_, wire_, recorder_}, nodes_, [this] { return &stranger(); }),
       traps_(nodes_),
-      moment_traps_(&recorder_.add_checker<MomentTraps>(nodes_)),
+      strikes_(&recorder_.add_checker<Strikes>(nodes_, options.nodes)),
       settling_(options_, nodes_),
       core_(all_nodes(options.nodes)),
       submits_(options.nodes) {
@@ -89,21 +91,39 @@ World::~World() = default;
 void World::plan_fault(std::uint32_t index) {
     const Fault& fault = schedule_[index];
     queue_.push({.at = after(fault.at), .kind = EventKind::kFaultBegin, .a = index});
-    queue_.push({.at = after(fault.at + fault.lasts), .kind = EventKind::kFaultEnd, .a = index});
+    if (fault.triggers.empty()) {
+        queue_.push(
+            {.at = after(fault.at + fault.lasts), .kind = EventKind::kFaultEnd, .a = index});
+    }
+}
+
+void World::add_faults(const Schedule& faults) {
+    if (faults.empty()) {
+        return;
+    }
+    for (const Fault& fault : expand_flaps(faults)) {
+        schedule_.push_back(fault);
+        plan_fault(static_cast<std::uint32_t>(schedule_.size() - 1));
+    }
+}
+
+void World::begin_fault(const Fault& fault) {
+    if (!fault.triggers.empty()) {
+        strikes_->arm(fault);
+        return;
+    }
+    traps_.begin(fault);
+    faults_.begin(now_, fault);
+    add_faults(link_move_steps(options_, fault));  // last, since `fault` is in the schedule
 }
 
 void World::spring_traps(std::uint32_t node) {
     for (const Fault& fault : traps_.after_event(now_, node)) {
         recorder_.cover(Feature::kCutAtRecord);
-        schedule_.push_back(fault);
-        plan_fault(static_cast<std::uint32_t>(schedule_.size() - 1));
+        add_faults({fault});
     }
-    for (const Schedule& sprung : {moment_traps_->sprung(now_), faults_.sprung()}) {
-        for (const Fault& fault : sprung) {
-            schedule_.push_back(fault);
-            plan_fault(static_cast<std::uint32_t>(schedule_.size() - 1));
-        }
-    }
+    add_faults(strikes_->sprung(now_));
+    add_faults(faults_.sprung());
 }
 
 Outcome World::run() {
@@ -147,8 +167,7 @@ void World::dispatch(const Event& event) {
             return;
         case EventKind::kFaultBegin:
             if (!healed_) {
-                traps_.begin(schedule_[event.a]);
-                faults_.begin(now_, schedule_[event.a]);
+                begin_fault(schedule_[event.a]);
             }
             return;
         case EventKind::kFaultEnd:

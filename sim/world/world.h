@@ -22,7 +22,6 @@
 #include "sim/network/wire.h"
 #include "sim/node/sim_node.h"
 #include "sim/trace/recorder.h"
-#include "sim/world/moment_traps.h"
 #include "sim/world/settling.h"
 
 namespace sim {
@@ -53,6 +52,8 @@ struct Outcome {
     std::vector<std::string> evidence;  // the last events before a violation
 };
 
+class Strikes;
+
 class World {
   public:
     World(const Options& options, const Schedule& schedule);
@@ -73,6 +74,8 @@ class World {
 
     // Queues the beginning and the end of a fault of the schedule.
     void plan_fault(std::uint32_t index);
+    void add_faults(const Schedule& faults);
+    void begin_fault(const Fault& fault);
     void spring_traps(std::uint32_t node);
     void dispatch(const Event& event);
     void arrive(std::uint32_t node, Packet packet);
@@ -114,7 +117,7 @@ class World {
     SimNodes nodes_;
     FaultInjector faults_;
     RecordTraps traps_;
-    MomentTraps* moment_traps_;
+    Strikes* strikes_;
     Settling settling_;
     Instant now_{};
     NodeMask core_;
