@@ -1,5 +1,8 @@
-// Whatever partitions follow each other, writers get what the manual promises. A schedule that
-// breaks a promise shrinks to the partitions that matter, and is printed as a seed file.
+// rapidcheck draws whole runs: a cluster, and episodes of partitions, crashes, outages of a quorum
+// device and strikes. Every checker must pass, and writers get what the manual promises. A run that
+// fails shrinks to the faults that matter, and is printed as a seed file.
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <ostream>
 #include <string>
@@ -10,6 +13,7 @@
 #include <rapidcheck.h>
 #include <rapidcheck/gtest.h>
 
+#include "sim/model/moments.h"
 #include "sim/model/promise.h"
 #include "sim/scenario/campaign.h"
 #include "sim/scenario/scenario.h"
@@ -34,18 +38,48 @@ struct BrokenLink {
     std::uint32_t to = 0;
     bool both_ways = false;
 };
-using Break = std::variant<Isolation, Split, BrokenLink>;
+struct LossyLine {
+    NodeMask side = 0;
+    std::uint32_t per_mille = 0;
+};
+struct Stop {
+    enum class Of : std::uint8_t { kTotemd, kPower, kCfsd, kTotemdPaused, kHostPaused };
+    NodeMask nodes = 0;
+    Of what{};
+};
+struct DeviceOutage {
+    enum class Of : std::uint8_t { kArbiter, kLine, kClient };
+    NodeMask nodes = 0;
+    Of what{};
+};
+using Break = std::variant<Isolation, Split, BrokenLink, LossyLine, Stop, DeviceOutage>;
 
-struct Partition {
+// It waits for its moment from the beginning of its episode, or from the end.
+struct Strike {
+    Break what;
+    Trigger trigger;
+    bool from_end = false;
+    int lasts_ms = 0;
+};
+
+struct Episode {
     std::vector<Break> breaks;
+    std::vector<Strike> strikes;
     int lasts_ms = 0;
     int early_ms = 0;  // it begins so long before the cluster must have recovered from the last
 };
 
+struct Cluster {
+    std::uint32_t nodes = 3;
+    bool device = false;
+    bool files = true;  // without them, the seed draws any windows, votes and latency
+};
+
 // rapidcheck looks for this name.
-[[maybe_unused]] void showValue(const Partition& partition,  // NOLINT(*-identifier-naming)
+[[maybe_unused]] void showValue(const Episode& episode,  // NOLINT(*-identifier-naming)
                                 std::ostream& out) {
-    out << partition.breaks.size() << " breaks for " << partition.lasts_ms << " ms";
+    out << episode.breaks.size() << " breaks for " << episode.lasts_ms << " ms, and "
+        << episode.strikes.size() << " strikes";
 }
 
 // rapidcheck's ranges grow with the size of a test; these are whole from the first one on.
@@ -54,7 +88,12 @@ rc::Gen<T> any_of(T least, T end) {
     return rc::gen::resize(rc::kNominalSize, rc::gen::inRange(least, end));
 }
 
-rc::Gen<Break> breaks(std::uint32_t nodes) {
+template <typename T>
+rc::Gen<std::vector<T>> up_to(int most, const rc::Gen<T>& each) {
+    return rc::gen::resize(most, rc::gen::container<std::vector<T>>(each));
+}
+
+rc::Gen<Break> partitions(std::uint32_t nodes) {
     const auto node = any_of(0U, nodes);
     return rc::gen::oneOf(rc::gen::apply(
                               [](std::uint32_t at, int way) {
@@ -70,50 +109,114 @@ rc::Gen<Break> breaks(std::uint32_t nodes) {
                               node, any_of(1U, nodes), any_of(0, 2)));
 }
 
-rc::Gen<std::vector<Partition>> schedules(std::uint32_t nodes) {
-    const auto some = rc::gen::resize(2, rc::gen::container<std::vector<Break>>(breaks(nodes)));
-    const auto partition = rc::gen::apply(
-        [](std::vector<Break> more, const Break& first, int lasts, int early) {
-            more.push_back(first);
-            return Partition{more, lasts, std::max(early - 6000, 0)};
+// A Kind has a set of nodes, mostly of one, and a number below `end`.
+template <typename Kind, typename Number>
+rc::Gen<Break> on_nodes(std::uint32_t nodes, unsigned end) {
+    const auto one = rc::gen::map(any_of(0U, nodes), [](unsigned node) { return 1U << node; });
+    return rc::gen::apply(
+        [](unsigned some, unsigned number) {
+            return Break{Kind{some, static_cast<Number>(number)}};
         },
-        some, breaks(nodes), any_of(1, 5000), any_of(0, 9000));
-    return rc::gen::resize(4, rc::gen::container<std::vector<Partition>>(partition));
+        rc::gen::oneOf(one, any_of(1U, 1U << nodes)), any_of(0U, end));
 }
 
-struct CutOf {
+rc::Gen<Break> breaks(const Cluster& cluster) {
+    const auto cut = partitions(cluster.nodes);
+    const auto stop = on_nodes<Stop, Stop::Of>(cluster.nodes, 5);
+    return rc::gen::oneOf(
+        cut, cut, stop, stop, on_nodes<LossyLine, unsigned>(cluster.nodes, 700),
+        cluster.device ? on_nodes<DeviceOutage, DeviceOutage::Of>(cluster.nodes, 3) : cut);
+}
+
+rc::Gen<Strike> strikes(const Cluster& cluster) {
+    const auto moments = static_cast<int>(std::ranges::count(kMomentNames, ',')) + 1;
+    const auto trigger = rc::gen::apply(
+        [](int which, unsigned nodes, int delay) {
+            return Trigger{static_cast<Moment>(which), nodes, std::chrono::seconds{3},
+                           std::chrono::microseconds{delay * delay}};
+        },
+        rc::gen::noShrink(any_of(0, moments)), any_of(1U, 1U << cluster.nodes), any_of(0, 100));
+    return rc::gen::apply(
+        [](const Break& what, const Trigger& when, int from_end, int lasts) {
+            return Strike{what, when, from_end == 1, lasts};
+        },
+        breaks(cluster), trigger, any_of(0, 2), any_of(1, 3000));
+}
+
+rc::Gen<std::vector<Episode>> schedules(const Cluster& cluster) {
+    // Writers are promised most where faults come alone, so half of the episodes have only cuts.
+    const auto episode = [](const rc::Gen<Break>& kind, const rc::Gen<std::vector<Strike>>& aimed) {
+        return rc::gen::apply(
+            [](std::vector<Break> more, const Break& first, const std::vector<Strike>& then,
+               int lasts, int early) {
+                more.push_back(first);
+                return Episode{more, then, lasts, std::max(early - 6000, 0)};
+            },
+            up_to(2, kind), kind, aimed, any_of(1, 5000), any_of(0, 9000));
+    };
+    return up_to(4, rc::gen::oneOf(episode(partitions(cluster.nodes), up_to(0, strikes(cluster))),
+                                   episode(breaks(cluster), up_to(3, strikes(cluster)))));
+}
+
+struct FaultOf {
     NodeMask everybody;
 
-    fault::Cut operator()(const Isolation& each) const {
+    FaultKind operator()(const Isolation& each) const {
         const fault::Paths out{mask_of(each.node), everybody & ~mask_of(each.node)};
-        return {each.sends ? fault::Paths{out.to, out.from} : out, !each.sends && !each.receives};
+        return fault::Cut{each.sends ? fault::Paths{out.to, out.from} : out,
+                          !each.sends && !each.receives};
     }
-    fault::Cut operator()(const Split& each) const {
-        return {{each.side, everybody & ~each.side}, true};
+    FaultKind operator()(const Split& each) const {
+        return fault::Cut{{each.side, everybody & ~each.side}, true};
     }
-    fault::Cut operator()(const BrokenLink& each) const {
-        return {{mask_of(each.from), mask_of(each.to)}, each.both_ways};
+    FaultKind operator()(const BrokenLink& each) const {
+        return fault::Cut{{mask_of(each.from), mask_of(each.to)}, each.both_ways};
+    }
+    FaultKind operator()(const LossyLine& each) const {
+        return fault::Loss{{each.side, everybody}, each.per_mille};
+    }
+    FaultKind operator()(const Stop& each) const {
+        const std::array<FaultKind, 5> kinds{
+            fault::Crash{each.nodes}, fault::Crash{each.nodes, DiskFate::kPowerCut},
+            fault::ClientCrash{each.nodes, kCfsd}, fault::Pause{each.nodes},
+            fault::HostPause{each.nodes}};
+        return kinds.at(static_cast<std::size_t>(each.what));
+    }
+    FaultKind operator()(const DeviceOutage& each) const {
+        const std::array<FaultKind, 3> kinds{fault::ArbiterCrash{}, fault::DeviceCut{each.nodes},
+                                             fault::DeviceCrash{each.nodes}};
+        return kinds.at(static_cast<std::size_t>(each.what));
     }
 };
 
-Scenario scenario_of(std::uint64_t seed, std::uint32_t nodes, const std::vector<Partition>& all) {
+Scenario scenario_of(std::uint64_t seed, const Cluster& cluster, const std::vector<Episode>& all) {
     Request request;
-    request.profile = "one-fault-files";
-    request.timers = Timers::kShort;  // for which the times of the partitions are drawn
-    request.nodes = nodes;
+    request.profile = cluster.files ? "one-fault-files" : "calm";
+    request.timers = Timers::kShort;  // for which the times of the episodes are drawn
+    request.nodes = cluster.nodes;
     request.seconds = 15 + 8 * static_cast<std::uint32_t>(all.size());
     Scenario scenario = draw_scenario(request, seed);
+    scenario.options.two_node = false;
+    scenario.options.quorum.device_votes = cluster.device ? 1 : 0;
     scenario.schedule.clear();
+    const FaultOf fault_of{all_nodes(cluster.nodes)};
     Duration at = std::chrono::ceil<milliseconds>(recovery_bound(scenario.options));
-    for (const Partition& partition : all) {
-        Schedule cuts;
-        for (const Break& each : partition.breaks) {
-            cuts.push_back({at - milliseconds{partition.early_ms}, milliseconds{partition.lasts_ms},
-                            std::visit(CutOf{all_nodes(nodes)}, each)});
+    for (const Episode& episode : all) {
+        const Duration begin = std::max<Duration>(at - milliseconds{episode.early_ms}, {});
+        const milliseconds lasts{episode.lasts_ms};
+        Schedule faults;
+        for (const Break& each : episode.breaks) {
+            faults.push_back({begin, lasts, std::visit(fault_of, each)});
         }
-        const Duration recovery = promise_for(scenario.options, cuts).end.lasts;
-        at = std::chrono::ceil<milliseconds>(at + cuts.front().lasts + recovery);
-        scenario.schedule.insert(scenario.schedule.end(), cuts.begin(), cuts.end());
+        const Duration recovery = promise_for(scenario.options, faults).end.lasts;
+        at = std::chrono::ceil<milliseconds>(at + lasts + recovery);
+        for (const Strike& each : episode.strikes) {
+            faults.push_back({each.from_end ? begin + lasts : begin,
+                              milliseconds{each.lasts_ms},
+                              std::visit(fault_of, each.what),
+                              {each.trigger}});
+        }
+        scenario.schedule.insert(scenario.schedule.end(), faults.begin(), faults.end());
     }
     return scenario;
 }
@@ -121,8 +224,10 @@ Scenario scenario_of(std::uint64_t seed, std::uint32_t nodes, const std::vector<
 TEST(PartitionSchedules, KeepThePromises) {
     EXPECT_TRUE(rc::check("promises hold", [] {
         const auto seed = *rc::gen::noShrink(any_of<std::uint64_t>(1, 1'000'000));
-        const auto nodes = *rc::gen::noShrink(rc::gen::element(3U, 3U, 4U, 5U));
-        const Scenario scenario = scenario_of(seed, nodes, *schedules(nodes));
+        const auto cluster = *rc::gen::noShrink(
+            rc::gen::element(Cluster{2, true}, Cluster{3}, Cluster{3}, Cluster{4}, Cluster{4, true},
+                             Cluster{5}, Cluster{.nodes = 4, .files = false}));
+        const Scenario scenario = scenario_of(seed, cluster, *schedules(cluster));
         if (const auto violation = run_scenario(scenario, false).violation) {
             RC_FAIL(violation->property + " " + violation->evidence + "\n" +
                     format_scenario(scenario));
@@ -142,21 +247,45 @@ class NoWriteIsHeld : public Checker {
     }
 };
 
-TEST(PartitionSchedules, ShrinkToOnePartition) {
-    std::vector<Partition> smallest;
-    EXPECT_FALSE(rc::check("no write is held", [&smallest] {
-        const std::vector<Partition> partitions = *schedules(3);
-        const Scenario scenario = scenario_of(1, 3, partitions);
+// Takes the return of a node for a violation.
+class NoNodeRestarts : public Checker {
+  public:
+    explicit NoNodeRestarts(Findings& findings) : Checker("planted", findings) {}
+    using Checker::on;
+    void on(const Started& event) override {
+        if (event.where.life > 1) {
+            violate(event.where, "P1", "a node came back");
+        }
+    }
+};
+
+template <typename Planted>
+Schedule smallest_against(const Cluster& cluster) {
+    Schedule smallest;
+    EXPECT_FALSE(rc::check("the planted property holds", [&] {
+        const Scenario scenario = scenario_of(1, cluster, *schedules(cluster));
         World world(scenario.options, scenario.schedule);
-        world.recorder().add_checker<NoWriteIsHeld>();
+        world.recorder().add_checker<Planted>();
         if (world.run().violation) {
-            smallest = partitions;  // rapidcheck ends with the smallest that fails
+            smallest = scenario.schedule;  // rapidcheck ends with the smallest that fails
             RC_FAIL("planted");
         }
     }));
+    return smallest;
+}
+
+TEST(PartitionSchedules, ShrinkToOneShortFault) {
+    const Schedule smallest = smallest_against<NoWriteIsHeld>({});
     ASSERT_EQ(smallest.size(), 1U);
-    EXPECT_EQ(smallest.front().breaks.size(), 1U);
-    EXPECT_LT(smallest.front().lasts_ms, 1200) << "it need only outlast the detection time";
+    EXPECT_LT(smallest.front().lasts, milliseconds{1200})
+        << "it need only outlast the detection time";
+}
+
+// Each episode keeps its first break, so one more may remain.
+TEST(PartitionSchedules, ShrinkToOneCrash) {
+    const Schedule smallest = smallest_against<NoNodeRestarts>({.files = false});
+    EXPECT_LE(smallest.size(), 2U);
+    EXPECT_EQ(std::ranges::count(smallest, "crash", &Fault::name), 1);
 }
 
 }  // namespace

@@ -224,6 +224,27 @@ TEST(World, WaitsForABacklogThatShrinks) {
     EXPECT_GT(world.now().time_since_epoch(), options.duration);
 }
 
+// R11: what happens does not depend on where the sequence numbers begin.
+TEST(SequenceWrap, ChangesNothing) {
+    sim::Request request;
+    request.seconds = 30;
+    request.timers = sim::Timers::kShort;
+    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+        auto scenario = sim::draw_scenario(request, seed);
+        scenario.options.ring.first_seq = 0;
+        const auto low = sim::run_scenario(scenario, false);
+        for (const std::uint32_t before_wrap : {5U, 300U, 0x7FFFFFFFU}) {
+            scenario.options.ring.first_seq = 0U - before_wrap;
+            const auto high = sim::run_scenario(scenario, false);
+            ASSERT_FALSE(high.violation) << high.violation->evidence;
+            EXPECT_EQ(high.events, low.events) << seed << " " << before_wrap;
+            EXPECT_EQ(high.datagrams, low.datagrams);
+            EXPECT_EQ(high.deliveries, low.deliveries);
+            EXPECT_EQ(high.rings_installed, low.rings_installed);
+        }
+    }
+}
+
 // A check that fails, a checker that speaks: both end a campaign with the way to see it again.
 TEST(Campaign, NamesTheCommandThatReplays) {
     sim::Request drawn = request("crash", 3, sim::Layer::kRing);
