@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "sim/trace/promise_record.h"
+
 namespace sim {
 
 namespace {
@@ -31,6 +33,10 @@ PathHealth::PathHealth(Findings& findings, const Options& options)
       detection_(std::max<Duration>(token_ / 2, kDetectionLeast)),
       memory_(token_ / 10 * kHeartbeatsRemembered),
       priorities_(options.networks.priorities),
+      heeds_priorities_(!options.networks.knet ||
+                        options.networks.knet->mode == totem::knet::LinkMode::kPassive),
+      heal_at_(options.heal_at),
+      preferred_(options.nodes),
       copies_(options.networks.knet &&
               options.networks.knet->mode == totem::knet::LinkMode::kActive),
       directions_(all_directions(options.networks.count, options.nodes)),
@@ -57,7 +63,22 @@ void PathHealth::restart(Instant now, std::uint32_t node, NetworkMask networks) 
 }
 
 void PathHealth::on(const Started& event) {
+    preferred_[event.where.node].reset();
     restart(event.where.at, event.where.node, ~NetworkMask{0});
+}
+
+void PathHealth::on(const FaultChanged& event) {
+    const auto* const prefer = event.fault->as<fault::PreferNetwork>();
+    for (std::uint32_t node = 0; prefer != nullptr && node < state_.nodes; ++node) {
+        if (heeds_priorities_ && (prefer->nodes & mask_of(node)) != 0) {
+            preferred_[node] = event.begins ? prefer->network : std::nullopt;
+        }
+    }
+}
+
+std::uint8_t PathHealth::priority(Instant now, Direction path) const {
+    return now < heal_at_ && preferred_[path.from] == path.network ? fault::PreferNetwork::kPriority
+                                                                   : priorities_.at(path.network);
 }
 
 void PathHealth::change(Instant now, Direction path, PathCondition next) {
@@ -176,9 +197,9 @@ void PathHealth::on(const TokenSent& event) {
 void PathHealth::count_token(Instant now, Direction used) {
     for (std::uint32_t network = 0; network < state_.networks; ++network) {
         History& history = history_[{network, used.from, used.to}];
-        const bool in_order =
-            network == used.network ||
-            (priorities_.at(network) < priorities_.at(used.network) && !is_out(state_.paths[used]));
+        const bool in_order = network == used.network ||
+                              (priority(now, {network, used.from, used.to}) < priority(now, used) &&
+                               !is_out(state_.paths[used]));
         history.used_at = in_order ? now : history.used_at;
         history.tokens_elsewhere = in_order ? 0 : history.tokens_elsewhere + 1;
     }
@@ -186,10 +207,10 @@ void PathHealth::count_token(Instant now, Direction used) {
 
 bool PathHealth::is_backup(Instant now, Direction path) const {
     for (std::uint32_t network = 0; network < state_.networks; ++network) {
-        if (priorities_.at(network) <= priorities_.at(path.network) || !pairs_work_since_) {
+        const Direction better{network, path.from, path.to};
+        if (priority(now, better) <= priority(now, path) || !pairs_work_since_) {
             continue;
         }
-        const Direction better{network, path.from, path.to};
         const std::optional<Instant> recovered = recovered_by(better);
         const std::optional<Instant>& doubted = history_[better].doubted_at;
         const bool up = history_[better].by_sender.fault == totem::link::Fault::kNone;

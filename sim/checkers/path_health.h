@@ -1,5 +1,5 @@
 // N4, N5, N6 and N14: what nodes report about their paths, and which ones they use, agrees with
-// what the networks really do. For runs in which nothing but networks fail.
+// what the networks really do. It runs while nothing but networks fail.
 #pragma once
 
 #include <optional>
@@ -18,6 +18,8 @@ class PathHealth : public Checker {
 
     using Checker::on;
     void on(const Started& event) override;
+    void on(const Failed& /*event*/) override { retire(); }
+    void on(const FaultChanged& event) override;
     void on(const NetworksChanged& event) override;
     void on(const PathReported& event) override;
     void on(const TokenSent& event) override;
@@ -56,6 +58,7 @@ class PathHealth : public Checker {
     [[nodiscard]] bool may_be_faulty(Instant now, Direction path) const;
     // When both ends must have taken it back into use; nothing while it does not work.
     [[nodiscard]] std::optional<Instant> recovered_by(Direction path) const;
+    [[nodiscard]] std::uint8_t priority(Instant now, Direction path) const;
     void count_token(Instant now, Direction used);
     // The same two nodes have a path of higher priority, which the sender must know to work.
     [[nodiscard]] bool is_backup(Instant now, Direction path) const;
@@ -71,6 +74,9 @@ class PathHealth : public Checker {
     Duration detection_;
     Duration memory_;  // how long a node's loss statistics reach back
     decltype(Networks::priorities) priorities_;
+    bool heeds_priorities_;  // knet does so only with link_mode passive
+    Instant heal_at_;
+    std::vector<std::optional<std::uint32_t>> preferred_;  // by each node, until the heal
     bool copies_;  // link_mode active: a token goes over all healthy networks at once
     std::vector<Direction> directions_;
     NetworkState state_;

@@ -210,23 +210,21 @@ void draw_reloads(const Options& options, Schedule& schedule) {
     }
 }
 
-void draw_traps(const Options& options, const Span& span, Schedule& schedule) {
-    using Moment = fault::Trap::Moment;
-    Draws draws(options.seed, Purpose::kSchedule, kPlace<fault::Trap>);
-    for (const Moment moment :
-         {Moment::kConfigStored, Moment::kConfigConfirmed, Moment::kDonating}) {
-        const bool occurs = moment == Moment::kDonating ? options.files.on : runs_config(options);
-        if (!occurs || options.timers != Timers::kShipped || !draws.chance(400)) {
-            continue;
+// The nodes do not reload at the same moment. Short timers leave no room for a lower token.
+void draw_token_change(const Options& options, const Span& span, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kSchedule, kPlace<fault::SetToken>);
+    if (options.timers != Timers::kShipped || options.nodes < 2 || !draws.chance(250)) {
+        return;
+    }
+    const NodeMask early = draw_group(draws, options.nodes);
+    const std::uint32_t percent = draws.between(50, 90);
+    Duration at = milliseconds{draws.below(span.chaos_ms)};
+    for (const NodeMask nodes : {early, all_nodes(options.nodes) & ~early}) {
+        if (at < options.heal_at) {
+            schedule.push_back(
+                {at, milliseconds{span.chaos_ms / 4}, fault::SetToken{nodes, percent}});
         }
-        fault::Trap trap{all_nodes(options.nodes), moment};
-        if (moment != Moment::kDonating && draws.chance(700)) {
-            trap.nodes = draw_group(draws, options.nodes);
-        }
-        trap.effect = static_cast<fault::Trap::Effect>(draws.below(3));
-        trap.down = failover_time(options) * draws.between(1, 20) / 10;
-        const Duration at = milliseconds{draws.below(span.chaos_ms / 2)};
-        schedule.push_back({at, milliseconds{span.chaos_ms / 2}, trap});
+        at += draw_while(draws, span);
     }
 }
 
@@ -290,6 +288,7 @@ Schedule draw_schedule(const Options& options) {
     }
     if ((profile.kinds & kBits<fault::Corrupt>) != 0) {
         draw_deafness(options, schedule);
+        draw_token_change(options, span, schedule);
     }
     if (options.flood) {
         draw_flood(options, schedule);
@@ -312,7 +311,6 @@ Schedule draw_schedule(const Options& options) {
     draw_host_pauses(options, schedule);
     draw_clocks(options, schedule);
     draw_unnamed_kinds(options, span, schedule);
-    draw_traps(options, span, schedule);
     std::ranges::stable_sort(schedule, {}, &Fault::at);
     return schedule;
 }

@@ -24,6 +24,7 @@ class NetworkFaults {
         : options_(&options),
           schedule_(&schedule),
           draws_(options.seed, Purpose::kNetworks, 1),
+          commands_(options.seed, Purpose::kNetworks, 5),
           everybody_(all_nodes(options.nodes)) {}
 
     // One episode after the other, each of which leaves every pair a working path.
@@ -43,7 +44,11 @@ class NetworkFaults {
                 add({at, {}, fault::Burst{draw_nodes(), 20}});
             }
             at += lasts + (delays ? kSlowBy : milliseconds{0});
-            at += milliseconds{draws_.pick(std::array{1, 50, 500, 3000, 8000})};
+            const milliseconds rest{draws_.pick(std::array{1, 50, 500, 3000, 8000})};
+            if (rest >= seconds{3} && commands_.chance(300)) {
+                add_command(at + rest / 3, rest / 2);
+            }
+            at += rest;
         }
     }
 
@@ -64,6 +69,7 @@ class NetworkFaults {
                 add({at, lasts, fault::InterfaceDown{draw_nodes()}});
             }
         }
+        add_command(microseconds{commands_.next() % chaos_us}, seconds{4});
     }
 
   private:
@@ -87,6 +93,16 @@ class NetworkFaults {
         const Duration most = draws_.pick(
             std::array<Duration, 5>{milliseconds{50}, token, 2 * token, seconds{3}, seconds{6}});
         return microseconds{most / microseconds{1} * draws_.between(500, 1000) / 1000};
+    }
+
+    void add_command(Duration at, Duration lasts) {
+        const NodeMask nodes = draw_group(commands_, options_->nodes);
+        const std::uint32_t network = commands_.below(options_->networks.count);
+        if (commands_.chance(500)) {
+            add({at, lasts, fault::MoveLink{nodes, network}});
+        } else {
+            add({at, lasts, fault::PreferNetwork{nodes, network}});
+        }
     }
 
     // What no node may take for a fault: light loss everywhere, or one network a little slower.
@@ -168,6 +184,7 @@ class NetworkFaults {
     const Options* options_;
     Schedule* schedule_;
     Draws draws_;
+    Draws commands_;  // of the administrator
     NodeMask everybody_;
 };
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "sim/checkers/property_names.h"
+#include "sim/model/aimed_faults.h"
 #include "sim/model/network_faults.h"
 #include "sim/model/partitions.h"
 #include "sim/model/profile.h"
@@ -386,6 +387,7 @@ Scenario draw_scenario(const Request& request, std::uint64_t seed) {
     scenario.schedule = draw_schedule(scenario.options);
     draw_partitions(scenario.options, scenario.schedule);
     draw_network_faults(scenario.options, scenario.schedule);
+    draw_strikes(scenario.options, scenario.schedule);
     return scenario;
 }
 

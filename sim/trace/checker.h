@@ -134,9 +134,15 @@ class Checker {
     // Calls on(). Returns false if this checker has no handler for events of that type.
     template <typename Event>
     bool handle(const Event& event) {
+        if (retired_) {
+            return false;
+        }
         on(event);
         return std::exchange(ignored_, nullptr) != &event;
     }
+
+    // The run has left what its promise covers, so it gets no more events.
+    void retire() noexcept { retired_ = true; }
 
     [[nodiscard]] std::string_view name() const noexcept { return name_; }
 
@@ -161,6 +167,7 @@ class Checker {
     void ignore(const void* event) noexcept { ignored_ = event; }
 
     const void* ignored_ = nullptr;  // only within handle()
+    bool retired_ = false;
     std::string_view name_;
     Findings* findings_;
 };

@@ -143,7 +143,7 @@ TEST(NetworkProfile, LeavesEachPairAWorkingPathAndDrawsEveryFault) {
     EXPECT_TRUE(split);
     EXPECT_EQ(kinds, (std::set<std::string_view>{"loss", "latency", "cut", "corrupt", "burst",
                                                  "mtu", "no-multicast", "flap", "interface-down",
-                                                 "remove-network"}));
+                                                 "remove-network", "move-link", "prefer-network"}));
 }
 
 TEST(NetworkScenario, RunsAgainFromItsFile) {

@@ -140,6 +140,20 @@ TEST(Strikes, ShrinkToTheTriggerThatMatters) {
     EXPECT_EQ(describe(small), describe({1s, {}, large.kind, {{moment("gather"), 0b010}}}));
 }
 
+TEST(Strikes, AreDrawnOfTheKindsThatTheProfileHas) {
+    Request request;
+    request.profile = "pause";
+    std::set<std::string_view> kinds;
+    for (std::uint64_t seed = 1; seed <= 50; ++seed) {
+        for (const Fault& fault : draw_scenario(request, seed).schedule) {
+            if (fault.triggers.size() == 2) {
+                kinds.insert(fault.name());
+            }
+        }
+    }
+    EXPECT_EQ(kinds, std::set<std::string_view>{"host-pause"});
+}
+
 TEST(Reloads, MoveALinkAndPreferAnotherWithinOneRing) {
     const Seen seen = play(cluster("calm", 2), {{5s, 7s, fault::MoveLink{0b001, 0}},
                                                 {20s, 5s, fault::PreferNetwork{0b011, 1}}});
