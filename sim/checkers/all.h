@@ -4,14 +4,12 @@
 #include "sim/checkers/backlog_timing.h"
 #include "sim/checkers/booting_keepers.h"
 #include "sim/checkers/client_quorum.h"
-#include "sim/checkers/components.h"
 #include "sim/checkers/config_convergence.h"
 #include "sim/checkers/config_installs.h"
 #include "sim/checkers/config_reloads.h"
 #include "sim/checkers/configurations.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/expected_votes.h"
-#include "sim/checkers/failover.h"
 #include "sim/checkers/file_conflicts.h"
 #include "sim/checkers/file_content.h"
 #include "sim/checkers/file_history.h"
@@ -27,18 +25,14 @@
 #include "sim/checkers/link_sending.h"
 #include "sim/checkers/lock_expiry.h"
 #include "sim/checkers/message_order.h"
-#include "sim/checkers/path_health.h"
-#include "sim/checkers/path_use.h"
 #include "sim/checkers/pmxcfs_model.h"
-#include "sim/checkers/quarantine.h"
+#include "sim/checkers/premises.h"
 #include "sim/checkers/quorum.h"
 #include "sim/checkers/quorum_coverage.h"
 #include "sim/checkers/safe_delivery.h"
 #include "sim/checkers/seal.h"
-#include "sim/checkers/service.h"
 #include "sim/checkers/shared_quorum.h"
 #include "sim/checkers/silence.h"
-#include "sim/checkers/slow_line.h"
 #include "sim/checkers/stale_quorum.h"
 #include "sim/checkers/status_values.h"
 #include "sim/checkers/two_sides.h"
@@ -88,35 +82,12 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
     if (migrates(options) && options.networks.detection.count() != 0) {
         recorder.add_checker<SharedQuorum>(options);
     }
-    if (has_slow_line(options)) {
-        recorder.add_checker<SlowLineService>();
-    }
-    if (has_promises(options)) {
-        recorder.add_checker<Service>(options);
-    }
-    if (has_promises(options) && options.networks.count > 1) {
-        recorder.add_checker<PathUse>(options);
-    }
-}
-
-// Those of the link layer. Most need to know all that happens to the networks.
-inline void add_link_checkers(Recorder& recorder, const Options& options) {
-    recorder.add_checker<LinkSending>(options);
-    if (only_network_faults(options.profile)) {
-        recorder.add_checker<Failover>(options);
-        recorder.add_checker<PathHealth>(options);
-    }
-    if (only_partitions(options.profile) && !draws_quarantine(options.profile)) {
-        recorder.add_checker<Components>(options);
-    }
-    if (draws_quarantine(options.profile)) {
-        recorder.add_checker<Quarantine>(options);
-    }
 }
 
 inline void add_all_checkers(Recorder& recorder, const Options& options) {
     const Ledger& ledger = recorder.ledger();
-    add_link_checkers(recorder, options);
+    recorder.add_checker<LinkSending>(options);
+    add_conditional_checkers(recorder, options);
     recorder.add_checker<MessageOrder>(ledger, options.nodes, Seq{options.ring.first_seq});
     recorder.add_checker<VirtualSynchrony>(options.nodes);
     recorder.add_checker<Configurations>(options.nodes);

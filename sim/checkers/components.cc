@@ -26,6 +26,7 @@ void Components::on(const ReachChanged& event) {
 void Components::on(const Started& event) {
     advance(event.where.at);
     alive_ |= mask_of(event.where.node);
+    unmet_ |= mask_of(event.where.node);
     nodes_[event.where.node] = {};
     changed_at_ = event.where.at;
 }
@@ -59,6 +60,11 @@ void Components::on(const ContactChanged& event) {
     const NodeMask peer = mask_of_ids({&event.peer, 1});
     if (event.kind == totem::TraceKind::kFlapping) {
         node.flapping = event.value != 0 ? node.flapping | peer : node.flapping & ~peer;
+    }
+    // Faults that follow each other faster than rings form can end in a quarantine (L23).
+    if (event.kind == totem::TraceKind::kWithdrawn && event.value != 0 &&
+        since_ == Since::kAnything && disturbed_at_ > settled_until_) {
+        retire();
     }
 }
 
@@ -100,6 +106,9 @@ void Components::on(const Configured& event) {
                 "excluded " + members_text(excluded) + " for a stall of less than 0.8 of " +
                     text(Duration{options_.networks.detection}));
     }
+    if (event.members == all_nodes(options_.nodes)) {
+        unmet_ &= ~mask_of(event.where.node);
+    }
     node.ring = event.ring;
     node.members = event.members;
 }
@@ -120,6 +129,11 @@ bool Components::too_early(Instant now) const {
 }
 
 void Components::follow_change(Instant at) {
+    // A node that starts behind a one-way cut takes the nodes that it only hears for a corosync.
+    if ((unmet_ & alive_) != 0 && has_one_way_link(graph_)) {
+        retire();
+    }
+    settled_until_ = since_ == Since::kNothing ? at : settled_until_;
     components_ = components_of(graph_, alive_ & ~paused_);
     // A node that is heard one way at first has agreed in that round, so one neighbour fails it a
     // round later than the others. They fail that neighbour, and merge with it afterwards.
@@ -191,7 +205,9 @@ void Components::check_settled(Instant now) {
             continue;
         }
         const bool waits = fast && component != settled_[index] && !majority(component);
-        if (!applies(property, waits ? "a part without quorum" : nullptr)) {
+        const bool flaps = fast && (node.flapping & settled_[index] & ~component) != 0;
+        const char* const excuse = flaps ? "a node that flaps" : nullptr;
+        if (!applies(property, waits ? "a part without quorum" : excuse)) {
             pending = true;
             continue;
         }

@@ -1,5 +1,5 @@
 // L7, L10, L11 and L25: the rings follow the connected components of the two-way links, in time,
-// and for no other reason. For runs in which nothing but cuts, pauses and crashes happen.
+// and for no other reason. It runs while nothing but cuts, pauses and crashes happen.
 #pragma once
 
 #include <optional>
@@ -61,14 +61,16 @@ class Components : public Checker {
     std::vector<std::pair<Instant, Graph>> recent_;  // earlier graphs, each with its end
     NodeMask alive_ = 0;
     NodeMask paused_ = 0;
+    NodeMask unmet_ = 0;                 // they have been in no ring of all nodes since their start
     std::optional<Instant> changed_at_;  // several changes at one instant count as one
     std::vector<NodeMask> components_;
     std::vector<NodeMask> settled_;  // the components when the rings were last right
     Duration formation_bound_;       // for `graph_`
     Since since_ = Since::kAnything;
     Instant disturbed_at_{};
-    bool deaf_ = false;     // a node has failed to receive since then
-    Instant stalled_at_{};  // when the last split began, or a cut just before it
+    Instant settled_until_{};  // the last change that found the rings right
+    bool deaf_ = false;        // a node has failed to receive since then
+    Instant stalled_at_{};     // when the last split began, or a cut just before it
 };
 
 }  // namespace sim

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <utility>
 
 namespace sim {
 
@@ -17,9 +18,18 @@ Duration longest_token_wait(const Options& options) {
     return Duration(options.ring.token) / (8 * options.nodes);
 }
 
+// A lost token is repeated after three rotations, or after 5 ms. One more is for their variation.
+constexpr int kRotationsPerStall = 4;
+constexpr std::chrono::milliseconds kRepeatLeast{5};
+constexpr int kRoundsOfLoss = 64;  // for so long a node remembers a lost heartbeat
+
+Duration longest_hop(const Options& options) {
+    return sample(options.latency, ~std::uint64_t{0}) + 2 * kSkewMax;
+}
+
 // A retransmission, the wait for messages and one hop, and never more than a third of the timeout.
 Duration longest_stall(const Options& options) {
-    const Duration hop = sample(options.latency, ~std::uint64_t{0}) + 2 * kSkewMax;
+    const Duration hop = longest_hop(options);
     return std::min<Duration>(options.ring.token_retransmit + longest_token_wait(options) + hop,
                               Duration(options.ring.token) / 3);
 }
@@ -28,13 +38,17 @@ Duration longest_stall(const Options& options) {
 
 Failover::Failover(Findings& findings, const Options& options)
     : Checker("failover", findings),
+      loss_memory_(kRoundsOfLoss * contact_unit(options)),
+      hop_max_(longest_hop(options)),
+      rotation_least_((options.latency.least + options.latency.scale) * options.nodes),
       stall_max_(longest_stall(options)),
       formation_(formation_bound(options)),
       steady_latency_(options.latency.tail == Tail::kNone &&
                       longest_token_wait(options) > kSkewMax),
       state_(options.networks.count, options.nodes),
       nodes_(options.nodes),
-      unclean_until_(1, options.nodes) {
+      unclean_until_(1, options.nodes),
+      clean_since_(options.networks.count, options.nodes) {
     for (const Direction pair : all_directions(1, options.nodes)) {
         unclean_until_[pair] = Instant{};
     }
@@ -61,6 +75,34 @@ void Failover::on(const NetworksChanged& event) {
                     ? std::optional(until.value_or(now))
                     : std::nullopt;
     }
+    for (const Direction path : all_directions(state_.networks, state_.nodes)) {
+        Instant& since = clean_since_[path];
+        since = state_.paths[path] == PathCondition::kClean ? std::min(since, now) : Instant::max();
+    }
+    pairs_clean_since_ = each_pair_clean_since();
+}
+
+// Since then, one network has been clean both ways for each pair.
+Instant Failover::each_pair_clean_since() const {
+    Instant latest{};
+    for (Direction path : all_directions(1, state_.nodes)) {
+        Instant best = Instant::max();
+        for (; path.network < state_.networks; ++path.network) {
+            best = std::min(best, std::max(clean_since_[path], clean_since_[path.reversed()]));
+        }
+        latest = std::max(latest, best);
+    }
+    return latest;
+}
+
+// A peer with recent loss on all paths may count as overloaded. It gets repeats on one path only,
+// so the token may have to wait for the ring's own retransmission.
+Duration Failover::stall_limit(Instant now) const {
+    if (pairs_clean_since_ > std::max(Instant{}, now - loss_memory_)) {
+        return stall_max_;
+    }
+    const Duration rotation = std::max(rotation_, rotation_least_);
+    return std::min(stall_max_, kRotationsPerStall * rotation + kRepeatLeast + hop_max_);
 }
 
 void Failover::on(const Configured& event) {
@@ -121,15 +163,34 @@ void Failover::on(const TokenSent& event) {
     sent_.at(token.token_seq % 2) = event.where;
 }
 
+// Nodes measure only rotations with messages, so a slow one is forgotten only over such rotations.
+void Failover::measure_rotation(const TokenTaken& event, Duration hop) {
+    constexpr int kRotationsRemembered = 8;
+    nodes_[event.where.node].hop = hop;
+    if (event.where.node == 0 && std::exchange(measured_seq_, event.seq) != event.seq) {
+        rotation_ -= rotation_ / kRotationsRemembered;
+    }
+    Duration last{};
+    for (const Node& node : nodes_) {
+        last += node.hop;
+    }
+    rotation_ = std::max(rotation_, last);
+}
+
 void Failover::on(const TokenTaken& event) {
     const Where& sent = sent_.at(event.token_seq % 2);
     const Duration took = event.where.at - sent.at;
     const auto& unclean_until = unclean_until_[{0, sent.node, event.where.node}];
     const bool had_clean_path = unclean_until && *unclean_until <= sent.at;
-    if (took > stall_max_ && had_clean_path && is_steady(sent.at)) {
+    if (!is_steady(sent.at)) {
+        return;
+    }
+    const Duration limit = stall_limit(sent.at);
+    measure_rotation(event, took);
+    if (took > limit && had_clean_path) {
         miss(event.where, "N3",
              "the token took " + text(took) + " from node " + std::to_string(sent.node + 1) +
-                 "; the limit is " + text(stall_max_));
+                 "; the limit is " + text(limit));
     }
 }
 

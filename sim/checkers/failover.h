@@ -1,5 +1,5 @@
 // N1, N2, N3 and N8: while each pair of nodes has a working path, the ring does not notice what
-// happens to the other paths. For runs in which nothing but networks fail.
+// happens to the other paths. It runs while nothing but networks fail.
 #pragma once
 
 #include <array>
@@ -16,6 +16,7 @@ class Failover : public Checker {
     Failover(Findings& findings, const Options& options);
 
     using Checker::on;
+    void on(const Failed& /*event*/) override { retire(); }
     void on(const NetworksChanged& event) override;
     void on(const Configured& event) override;
     void on(const StateChanged& event) override;
@@ -28,12 +29,21 @@ class Failover : public Checker {
         Seq sent_seq;  // on the last token that it sent
         std::uint32_t arrived_token = 0;
         Instant arrived_at{};  // of the first copy of `arrived_token`
+        Duration hop{};        // what the last token took to get here
     };
 
     // The ring of all nodes has stood for a while, and each pair has had a working path since.
     [[nodiscard]] bool is_steady(Instant now) const;
     void check_request(const TokenSent& event, Seq seq);
+    [[nodiscard]] Instant each_pair_clean_since() const;
+    [[nodiscard]] Duration stall_limit(Instant now) const;
+    void measure_rotation(const TokenTaken& event, Duration hop);
 
+    Duration loss_memory_;
+    Duration hop_max_;
+    Duration rotation_least_;
+    Duration rotation_{};  // of the token over the paths, at its slowest of late
+    Seq measured_seq_;
     Duration stall_max_;
     Duration formation_;
     bool steady_latency_;
@@ -44,6 +54,8 @@ class Failover : public Checker {
     std::optional<Instant> pairs_work_from_ = Instant{};
     std::optional<Instant> all_clean_since_ = Instant{};
     PerDirection<std::optional<Instant>> unclean_until_;  // of each pair; absent: it is so now
+    PerDirection<Instant> clean_since_;  // Instant::max() while the path is not clean
+    Instant pairs_clean_since_{};
     totem::OrfToken last_token_;
     // By the parity of the token's number: a node's TokenSent comes before its TokenTaken.
     std::array<Where, 2> sent_{};

@@ -1,5 +1,6 @@
 #include "sim/checkers/quarantine.h"
 
+#include <algorithm>
 #include <chrono>
 
 #include "sim/model/quarantine_faults.h"
@@ -12,23 +13,37 @@ namespace {
 constexpr std::chrono::seconds kSoundGapMax{45};
 constexpr int kRotationsOfANewRing = 20;
 
-// A fault of a line makes the nodes at its smaller end sick, or those at both if they are equal.
-NodeMask behind_line(const fault::Paths& line) {
-    return (count_of(line.from) <= count_of(line.to) ? line.from : 0) |
-           (count_of(line.to) <= count_of(line.from) ? line.to : 0);
+// A fault of the line between a minority and all others makes that minority sick. Any other makes
+// both of its ends sick, since either may be the one that a quorum does without.
+NodeMask behind_line(const Options& options, const fault::Paths& line) {
+    const bool splits = (line.from ^ line.to) == all_nodes(options.nodes);
+    for (const NodeMask end : {line.from, line.to}) {
+        if (splits &&
+            2 * options.votes.of_all(end) + options.quorum.device_votes < options.votes_of_all()) {
+            return end;
+        }
+    }
+    return line.from | line.to;
 }
 
-NodeMask made_sick_by(const Fault& fault) {
-    if (const auto* const cut = fault.as<fault::Cut>()) {
-        return behind_line(cut->paths);
+NodeMask made_sick_by(const Options& options, const Fault& fault) {
+    // A write needs several syncs, and a new ring several more.
+    constexpr std::chrono::seconds kSyncMost{2};
+    const auto* const disk = fault.as<fault::SlowDisk>();
+    if (fault.is<fault::AddFiles, fault::Burst, fault::WriteBurst, fault::LargeMessage>() ||
+        (fault.is<fault::Latency>() && fault.at == Duration{}) ||
+        (disk != nullptr && disk->sync <= kSyncMost)) {
+        return 0;
     }
-    if (const auto* const loss = fault.as<fault::Loss>()) {
-        return behind_line(loss->paths);
-    }
-    if (const auto* const slow = fault.as<fault::Latency>()) {
-        return fault.at == Duration{} ? 0 : behind_line(slow->paths);
-    }
-    return fault.is<fault::SlowDisk, fault::AddFiles>() ? 0 : fault.nodes();
+    return std::visit(
+        [&](const auto& kind) {
+            if constexpr (requires { kind.paths; }) {
+                return behind_line(options, kind.paths);
+            } else {
+                return fault.nodes();
+            }
+        },
+        fault.kind);
 }
 
 }  // namespace
@@ -37,10 +52,11 @@ Quarantine::Quarantine(Findings& findings, const Options& options)
     : Checker("quarantine", findings),
       options_(options),
       nodes_(options.nodes),
-      sound_(all_nodes(options.nodes)) {}
+      sound_(all_nodes(options.nodes)),
+      writers_(options.files.on ? sound_ & ~options.files.readers : 0) {}
 
 void Quarantine::on(const FaultChanged& event) {
-    const NodeMask sick = made_sick_by(*event.fault);
+    const NodeMask sick = made_sick_by(options_, *event.fault);
     if (sick == 0) {
         if (const auto* const line = event.fault->as<fault::Latency>();
             line != nullptr && event.begins) {
@@ -48,12 +64,16 @@ void Quarantine::on(const FaultChanged& event) {
         }
         return;
     }
+    // A new cluster needs all of its nodes for its first write.
+    if (std::ranges::all_of(nodes_, [](const Node& node) { return node.wrote_at == Instant{}; })) {
+        founded_ = false;
+    }
     sound_ &= ~sick;
     troubles_ += event.begins ? 1 : -1;
     changed_at_ = event.where.at;
     const auto* const loss = event.fault->as<fault::Loss>();
     heavy_loss_ = event.begins && loss != nullptr && loss->per_mille >= kHeavyLossPerMille &&
-                  (sick | sound_) == all_nodes(options_.nodes);
+                  !loss->paths.network && (sick | sound_) == all_nodes(options_.nodes);
 }
 
 void Quarantine::on(const ContactChanged& event) {
@@ -86,6 +106,7 @@ void Quarantine::on(const Configured& event) {
 
 void Quarantine::on(const FileAnswered& event) {
     if (event.refusal == cfs::Refusal::kNone && event.outcome.error == cfs::Errno::kOk) {
+        founded_ = true;
         applies("L22", in_sound_majority(event.where.node) ? nullptr : "no sound majority's node");
         nodes_[event.where.node].wrote_at = event.where.at;
     }
@@ -102,7 +123,8 @@ void Quarantine::on(const Woke& event) {
 
 bool Quarantine::in_sound_majority(std::uint32_t node) const {
     return (sound_ & mask_of(node)) != 0 &&
-           2 * options_.votes.of_all(sound_) > options_.votes_of_all();
+           2 * options_.votes.of_all(sound_) >
+               options_.votes_of_all() + options_.quorum.device_votes;
 }
 
 Duration Quarantine::ring_time() const {
@@ -122,7 +144,9 @@ Duration Quarantine::ring_time() const {
 
 void Quarantine::check_writes(const Where& where) {
     const Duration gap = where.at - nodes_[where.node].wrote_at;
-    if (gap > kSoundGapMax && in_sound_majority(where.node) && gap > kSoundGapMax + ring_time()) {
+    const bool writes = founded_ && (writers_ & mask_of(where.node)) != 0;
+    if (gap > kSoundGapMax && writes && in_sound_majority(where.node) &&
+        gap > kSoundGapMax + ring_time()) {
         violate(where, "L22",
                 "has not written for " + text(gap) + ", although " + members_text(sound_) +
                     " are sound");

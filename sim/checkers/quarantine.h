@@ -2,8 +2,9 @@
 // quarantined, and quarantine ends after a repair. It judges only what users see: the results of
 // writes, the log's lines on quarantine, and the members of the ring.
 //
-// A node is sick from the first fault that hits it or its line, and sound until then. A slow disk
-// makes no node sick, and neither does a line that is long from the start.
+// A node is sick from the first fault that hits it or its line, and sound until then. Load makes no
+// node sick, nor does a disk that takes up to 2 s for a sync, or a line that is long from the
+// start.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +46,8 @@ class Quarantine : public Checker {
     Options options_;
     std::vector<Node> nodes_;
     NodeMask sound_;
+    NodeMask writers_;
+    bool founded_ = true;  // false from a fault before the first write until that write
     std::vector<fault::Latency> long_lines_;
     int troubles_ = 0;         // the faults that make nodes sick, and last now
     Instant changed_at_{};     // when one of them last began or ended

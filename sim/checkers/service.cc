@@ -58,6 +58,14 @@ void Service::on(const FaultChanged& event) {
                    text(event.where.at.time_since_epoch()) + ": " + explain(*event.fault);
 }
 
+// Faults without a promise may end in a quarantine, which outlasts them. L22 and L23 apply then.
+void Service::on(const ContactChanged& event) {
+    if (event.kind == totem::TraceKind::kWithdrawn && event.value != 0 && !transition_.pause &&
+        served_at(event.where.at) == 0) {
+        retire();
+    }
+}
+
 // Contact with a node that has come back twice may count as flapping, for ten detection times. Only
 // Totem's timers exclude it then.
 bool Service::may_flap(NodeMask nodes, Instant at) const {

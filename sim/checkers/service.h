@@ -22,6 +22,7 @@ class Service : public Checker {
 
     using Checker::on;
     void on(const FaultChanged& event) override;
+    void on(const ContactChanged& event) override;
     void on(const Configured& event) override;
     void on(const FileAsked& event) override;
     void on(const FileAnswered& event) override;

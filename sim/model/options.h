@@ -113,8 +113,9 @@ struct Options {
     bool two_node = false;
     bool wait_for_all = false;
     QuorumOptions quorum;
-    std::uint32_t clients = 1;  // of each node
-    bool flood = false;         // large windows, and once more to send than the ring carries
+    std::uint32_t clients = 1;   // of each node
+    bool flood = false;          // large windows, and once more to send than the ring carries
+    bool usual_cluster = false;  // default windows, a LAN, quick disks and a light load of writes
     FileLoad files;
     HostOptions host;
 

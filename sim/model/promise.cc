@@ -6,7 +6,6 @@
 #include <variant>
 
 #include "sim/model/graph.h"
-#include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 
 namespace sim {
@@ -327,7 +326,7 @@ class Promises {
 }  // namespace
 
 bool has_promises(const Options& options) {
-    return one_fault_at_a_time(options.profile) && options.files.on && options.nodes > 1 &&
+    return options.usual_cluster && options.nodes > 1 &&
            options.networks.link_layer == all_nodes(options.nodes);
 }
 

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "sim/model/profile.h"
 #include "sim/model/promise.h"
 #include "sim/model/random.h"
 
@@ -180,6 +181,7 @@ void add_every_size(const Fault& fault, Schedule& schedule) {
 
 void draw_healthy_cluster(Options& options) {
     Draws draws(options.seed, Purpose::kSingleFaults);
+    options.usual_cluster = true;
     const totem::RingConfig defaults;
     options.ring.window_size = defaults.window_size;
     options.ring.max_messages = defaults.max_messages;
@@ -212,7 +214,7 @@ void draw_healthy_cluster(Options& options) {
 }
 
 void draw_single_faults(const Options& options, Schedule& schedule) {
-    if (!has_promises(options)) {
+    if (!one_fault_at_a_time(options.profile) || !has_promises(options)) {
         return;
     }
     constexpr milliseconds kHealthy{700};

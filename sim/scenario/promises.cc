@@ -26,8 +26,8 @@ struct PromiseCheck {
 
 // The tally decides where a checker counts its occasions. The others check all that a run has.
 constexpr auto kEveryRun = [](const Options&, const Tally&) { return true; };
-constexpr auto kNetworkRuns = [](const Options& options, const Tally&) {
-    return only_network_faults(options.profile);
+constexpr auto kNetworkRuns = [](const Options&, const Tally& tally) {
+    return was_checked(tally, "N4") || was_checked(tally, "N6");
 };
 constexpr std::array<PromiseCheck, 17> kPromiseChecks{{
     {"E1", "files", kEveryRun},

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/checkers/components.h"
+#include "sim/checkers/failover.h"
 #include "sim/checkers/link_sending.h"
 #include "sim/checkers/path_health.h"
 
@@ -85,6 +86,34 @@ TEST(PathHealth, ABackupMayCarryMessagesOnlyUntilTheBetterPathHasRecovered) {
 
 TEST(PathHealth, ALateHeartbeatCountsWhileItIsStillOnItsWay) {
     EXPECT_EQ(sends_on_backup(9s, totem::FrameType::kData, 8ms), "");
+}
+
+// The token of two nodes takes `hop` each way, and then once `stall`.
+std::string token_stalls(Duration hop, Duration stall) {
+    Options options;
+    options.nodes = 2;
+    options.networks.count = 2;
+    options.latency = {hop, {}, Tail::kNone};
+    Findings findings;
+    Failover checker(findings, options);
+    for (std::uint32_t node = 0; node < 2; ++node) {
+        checker.on(Configured{at(0s, node), true, {}, 0b11});
+    }
+    Duration now = 5s;
+    totem::OrfToken token;
+    for (token.token_seq = 1; token.token_seq <= 20; ++token.token_seq) {
+        const std::uint32_t from = token.token_seq % 2;
+        checker.on(TokenSent{at(now, from), &token});
+        now += token.token_seq == 20 ? stall : hop;
+        checker.on(TokenTaken{at(now, 1 - from), {}, token.token_seq, {}});
+    }
+    return findings.first_miss().value_or(Violation{}).property;
+}
+
+TEST(Failover, TheLongestStallFollowsFromTheRoundTrips) {
+    EXPECT_EQ(token_stalls(1ms, 8ms), "");
+    EXPECT_EQ(token_stalls(1ms, 76ms), "N3");
+    EXPECT_EQ(token_stalls(10ms, 76ms), "");
 }
 
 // The link between two nodes reverses its only direction, after `gap` without any.

@@ -25,6 +25,7 @@ class Lines {
         Options options;
         options.nodes = 3;
         options.heal_at = 1h;
+        options.files.on = true;
         options.ring.token = options.networks.detection = 1s;
         options.ring.consensus = 1200ms;
         options.latency = {200us, {}, Tail::kNone};

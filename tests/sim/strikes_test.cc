@@ -1,4 +1,5 @@
-// Faults that wait for a moment, and the administrator's changes of links and timers.
+// Faults that wait for a moment, the administrator's changes of links and timers, and which
+// checkers a run gets.
 #include <algorithm>
 #include <chrono>
 #include <fstream>
@@ -159,6 +160,7 @@ TEST(Reloads, MoveALinkAndPreferAnotherWithinOneRing) {
                                                 {20s, 5s, fault::PreferNetwork{0b011, 1}}});
     EXPECT_TRUE(seen.recoveries.empty());
     EXPECT_EQ(std::ranges::count(seen.begun, "cut", &Fault::name), 1);
+    EXPECT_TRUE(seen.tally.contains("N4"));
 }
 
 TEST(Reloads, LowerTheTimeToExcludeANode) {
@@ -167,6 +169,14 @@ TEST(Reloads, LowerTheTimeToExcludeANode) {
     ASSERT_FALSE(seen.recoveries.empty());
     EXPECT_GT(seen.recoveries.front(), 16s);
     EXPECT_LT(seen.recoveries.front(), 17s);
+}
+
+TEST(Premises, ACheckerRunsInAnyProfileUntilAFaultThatItsPromiseLeavesOut) {
+    const Fault crash{20s, 8s, fault::Crash{0b100}};
+    const Fault loss{5s, 1s, fault::Loss{{0b100, 0b011}, 100}};
+    EXPECT_TRUE(play(cluster("calm"), {crash}).tally.contains("L10"));
+    EXPECT_FALSE(play(cluster("calm"), {loss, crash}).tally.contains("L10"));
+    EXPECT_GT(play(cluster("files"), {loss, crash}).tally["L22"].checked, 0U);
 }
 
 }  // namespace

@@ -1,0 +1,134 @@
+#include "sim/checkers/premises.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <span>
+
+#include "sim/checkers/components.h"
+#include "sim/checkers/failover.h"
+#include "sim/checkers/path_health.h"
+#include "sim/checkers/path_use.h"
+#include "sim/checkers/quarantine.h"
+#include "sim/checkers/service.h"
+#include "sim/checkers/slow_line.h"
+#include "sim/model/profile.h"
+#include "sim/model/promise.h"
+
+namespace sim {
+
+namespace {
+
+using CoversFault = bool (*)(const Fault&);
+
+// Retires a checker when a fault begins that its promise does not cover.
+class Premise : public Checker {
+  public:
+    Premise(Findings& findings, Checker& checker, CoversFault covers)
+        : Checker("premise", findings), checker_(&checker), covers_(covers) {}
+
+    using Checker::on;
+    void on(const FaultChanged& event) override {
+        if (!covers_(*event.fault)) {
+            checker_->retire();
+        }
+    }
+
+  private:
+    Checker* checker_;
+    CoversFault covers_;
+};
+
+// The load delays no heartbeat.
+bool is_light_load(const Fault& fault) {
+    constexpr std::uint32_t kMessagesMost = 20;
+    const auto* const burst = fault.as<fault::Burst>();
+    return burst != nullptr && burst->messages <= kMessagesMost;
+}
+
+bool hits_only_clients(const Fault& fault) {
+    return fault.is<fault::ClientCrash, fault::ClientPause, fault::DiskFull, fault::RunFull,
+                    fault::DiskFails, fault::Idle>();
+}
+
+bool hits_only_paths(const Fault& fault) {
+    Fault copy = fault;
+    const bool one_network = std::ranges::any_of(copy.fields(), [](const fault::Field& field) {
+        return field.type == fault::Field::Type::kNetwork && field.get() != 0;
+    });
+    const auto* const loss = fault.as<fault::Loss>();
+    return is_light_load(fault) || hits_only_clients(fault) ||
+           (loss != nullptr && loss->per_mille <= kLightLossPerMille) ||
+           (one_network && fault.is<fault::Cut, fault::Loss, fault::Latency, fault::Corrupt,
+                                    fault::Mtu, fault::NoMulticast, fault::InterfaceDown,
+                                    fault::RemoveNetwork, fault::MoveLink, fault::PreferNetwork>());
+}
+
+// Links and nodes either work or are silent.
+bool is_clean_silence(const Fault& fault) {
+    const auto* const cut = fault.as<fault::Cut>();
+    return is_light_load(fault) || hits_only_clients(fault) ||
+           (cut != nullptr && !cut->paths.network) ||
+           fault.is<fault::Crash, fault::Pause, fault::HostPause>();
+}
+
+// Which nodes have quorum, and which may write, still follows from the first corosync.conf.
+bool keeps_settings(const Fault& fault) {
+    return !fault.is<fault::Expect, fault::AddNode, fault::RemoveNode, fault::SetVotes,
+                     fault::EditByHand, fault::Sleep, fault::Restore, fault::SetToken,
+                     fault::Foreign>();
+}
+
+bool is_return_behind_line(const Fault& fault) {
+    return fault
+        .is<fault::Crash, fault::Leave, fault::ClientCrash, fault::AddFiles, fault::SlowLine>();
+}
+
+// Nothing is wrong but for the schedule's faults.
+bool has_sound_hosts(const Options& options) {
+    constexpr std::int32_t kDriftPpmMost = 500;
+    return options.loss_per_mille == 0 && options.data_before_token && options.input_before_wake &&
+           std::ranges::all_of(std::span(options.clock_ppm).first(options.nodes),
+                               [](std::int32_t ppm) { return std::abs(ppm) <= kDriftPpmMost; });
+}
+
+bool has_fixed_votes(const QuorumOptions& quorum) {
+    return quorum.last_man_standing.count() == 0 && quorum.downscale_to == 0;
+}
+
+}  // namespace
+
+void add_conditional_checkers(Recorder& recorder, const Options& options) {
+    const auto limit = [&recorder](Checker& checker, CoversFault covers) {
+        recorder.add_checker<Premise>(checker, covers);
+    };
+    if (options.usual_cluster) {
+        limit(recorder.add_checker<SlowLineService>(), is_return_behind_line);
+    }
+    if (has_promises(options)) {
+        recorder.add_checker<Service>(options);
+    }
+    if (has_promises(options) && options.networks.count > 1) {
+        recorder.add_checker<PathUse>(options);
+    }
+    // The other promises are those of a cluster in which all nodes run totemd.
+    const QuorumOptions& quorum = options.quorum;
+    if (options.networks.link_layer != all_nodes(options.nodes) || migrates(options) ||
+        quorum.unlisted != 0) {
+        return;
+    }
+    if (has_fixed_votes(quorum)) {
+        limit(recorder.add_checker<Quarantine>(options), keeps_settings);
+    }
+    if (!has_sound_hosts(options)) {
+        return;
+    }
+    if (options.networks.count > 1) {
+        limit(recorder.add_checker<Failover>(options), hits_only_paths);
+        limit(recorder.add_checker<PathHealth>(options), hits_only_paths);
+    }
+    if (has_fixed_votes(quorum) && quorum.device_votes == 0 && !quorum.tie_breaker.on()) {
+        limit(recorder.add_checker<Components>(options), is_clean_silence);
+    }
+}
+
+}  // namespace sim
