@@ -20,6 +20,7 @@
 #include "sim/checkers/gauges.h"
 #include "sim/checkers/groups.h"
 #include "sim/checkers/held_messages.h"
+#include "sim/checkers/key_changes.h"
 #include "sim/checkers/lasting_override.h"
 #include "sim/checkers/lease.h"
 #include "sim/checkers/link_sending.h"
@@ -96,6 +97,7 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<Durability>(options.nodes);
     recorder.add_checker<Silence>(options.nodes);
     recorder.add_checker<Seal>(options.nodes);
+    recorder.add_checker<KeyChanges>(options.nodes);
     recorder.add_checker<Quorum>(options);
     recorder.add_checker<ExpectedVotes>(options);
     recorder.add_checker<TwoSides>(options);

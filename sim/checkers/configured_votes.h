@@ -88,7 +88,7 @@ class ConfiguredVotes {
     }
     [[nodiscard]] std::uint32_t votes_moved(const ClusterConfig& from,
                                             const ClusterConfig& to) const {
-        std::uint32_t moved = 0;
+        std::uint32_t moved = from.device_votes == to.device_votes ? 0 : 1;
         for (std::uint32_t node = 0; node < configs_.size(); ++node) {
             const std::uint32_t before = from.votes_of(mask_of(node));
             const std::uint32_t after = to.votes_of(mask_of(node));

@@ -56,7 +56,7 @@ bool hits_only_paths(const Fault& fault) {
         return field.type == fault::Field::Type::kNetwork && field.get() != 0;
     });
     const auto* const loss = fault.as<fault::Loss>();
-    return is_light_load(fault) || hits_only_clients(fault) ||
+    return is_light_load(fault) || hits_only_clients(fault) || fault.is<fault::ChangeKey>() ||
            (loss != nullptr && loss->per_mille <= kLightLossPerMille) ||
            (one_network && fault.is<fault::Cut, fault::Loss, fault::Latency, fault::Corrupt,
                                     fault::Mtu, fault::NoMulticast, fault::InterfaceDown,
@@ -75,7 +75,7 @@ bool is_clean_silence(const Fault& fault) {
 bool keeps_settings(const Fault& fault) {
     return !fault.is<fault::Expect, fault::AddNode, fault::RemoveNode, fault::SetVotes,
                      fault::EditByHand, fault::Sleep, fault::Restore, fault::SetToken,
-                     fault::Foreign>();
+                     fault::Foreign, fault::ChangeKey, fault::SetDevice>();
 }
 
 bool is_return_behind_line(const Fault& fault) {

@@ -56,7 +56,8 @@ change::Layout layout_of(const Options& options, const ClusterConfig& config) {
 void ConfigEditor::begin(Instant now, const Fault& fault, std::uint32_t index) {
     if (const auto* edit = fault.as<fault::EditByHand>()) {
         edit_by_hand(now, *edit, index);
-    } else if (fault.is<fault::AddNode, fault::RemoveNode, fault::SetVotes, fault::EditOptions>()) {
+    } else if (fault.is<fault::AddNode, fault::RemoveNode, fault::SetVotes, fault::EditOptions,
+                        fault::SetDevice>()) {
         edits_.push_back({fault, index, now + fault.lasts});
     }
 }
@@ -264,6 +265,10 @@ bool ConfigEditor::start(Instant now, const Edit& edit) {
             .from = layout_of(world_.options, from), .version = from.version, .to = {}};
         if (const auto* set = edit.fault.as<fault::SetVotes>()) {
             to.votes.give(edit.node, set->votes);
+        } else if (const auto* device = edit.fault.as<fault::SetDevice>()) {
+            to.device_removed = device->device == fault::SetDevice::Device::kAbsent;
+            to.device_votes = to.device_removed ? 0 : world_.options.quorum.device_votes;
+            request.concerns_all = !to.device_removed;
         } else if (removes) {
             to.listed &= ~target;
             request.off = {id_of(edit.node)};

@@ -219,6 +219,10 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
     world_.wire.network().begin(fault);
     device_.begin(fault);
     sleepers_.begin(now, fault);
+    if (fault.is<fault::ChangeKey>()) {
+        ++key_changes_;
+        hand_out_key(fault.nodes());
+    }
     watch_graph();
     follow_networks();
     const NodeMask nodes = fault.nodes();
@@ -244,6 +248,7 @@ void FaultInjector::end(Instant now, const Fault& fault) {
     world_.recorder.tell_checkers(FaultChanged{{now, 0, 0}, &fault, false});
     world_.wire.network().end(fault);
     device_.end(fault);
+    hand_out_key(fault.is<fault::ChangeKey>() ? all_nodes(world_.options.nodes) : 0);
     watch_graph();
     follow_networks();
     const NodeMask nodes = fault.nodes();
@@ -264,6 +269,7 @@ void FaultInjector::heal(Instant now, NodeMask core) {
         administrator_.heal(now);
     }
     device_.heal();
+    hand_out_key(all_nodes(world_.options.nodes));
     world_.wire.network().heal(core);
     watch_graph();
     follow_networks();
@@ -279,6 +285,15 @@ void FaultInjector::on_tick(const Event& event) {
         plan_config_tick(event.at);
     } else {
         administrator_.on_tick(event.at);
+    }
+}
+
+void FaultInjector::hand_out_key(NodeMask hosts) {
+    const bool has_key = world_.options.sealed && world_.options.layer == Layer::kStack;
+    for (std::uint32_t node = 0; has_key && node < world_.options.nodes; ++node) {
+        if ((hosts & mask_of(node)) != 0) {
+            (*nodes_)[node]->key_file() = totem::group::KeyName{key_changes_};
+        }
     }
 }
 

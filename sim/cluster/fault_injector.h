@@ -52,6 +52,7 @@ class FaultInjector {
     struct NodeEffects;
 
     void plan_config_tick(Instant now);
+    void hand_out_key(NodeMask hosts);
     void tell_reach();
     void watch_graph();
     void follow_networks();
@@ -66,6 +67,7 @@ class FaultInjector {
     ConfigRepair repair_;
     QuorumDevice device_;
     Images images_;
+    std::uint32_t key_changes_ = 0;
     Instant now_{};
     bool torn_ = false;   // the graph is not transitive
     bool stable_ = true;  // as GraphChanged has it

@@ -23,6 +23,7 @@ totem::client::Bytes device_request(std::uint32_t id, std::uint32_t size) {
 }
 
 totem::client::Bytes register_request() { return device_request(5, 272); }
+totem::client::Bytes unregister_request() { return device_request(6, 272); }
 
 totem::client::Bytes poll_request(const RingId& ring, bool votes) {
     totem::client::Bytes bytes = device_request(8, 296);
@@ -85,6 +86,10 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
     if (node.paused() || find<fault::DeviceCrash>(index) != nullptr || !daemon.stack().ready()) {
         return;
     }
+    if (daemon.config().device_removed) {
+        stop_client(now, index);
+        return;
+    }
     if (!daemon.votes().device().registered()) {
         node.ask_votequorum(now, register_request());
         return;
@@ -96,6 +101,15 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
     } else if (client.judged == daemon.votes().ring() &&
                client.verdict != Arbiter::Verdict::kWait) {
         poll(now, index, client.verdict == Arbiter::Verdict::kYes);
+    }
+}
+
+void QuorumDevice::stop_client(Instant now, std::uint32_t index) {
+    SimNode& node = *(*nodes_)[index];
+    if (node.stack()->votes().device().registered()) {
+        clients_[index] = {};
+        node.ask_votequorum(now, unregister_request(),
+                            QuorumInput{{now, index, node.life()}, QuorumInput::Kind::kDeviceVote});
     }
 }
 

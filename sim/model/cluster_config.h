@@ -23,17 +23,18 @@ struct ClusterConfig {
     NodeMask asleep = 0;
     NodeMask keepers = 0;
     Votes own_votes{};  // of the keepers
+    bool device_removed = false;
 
     // Differs between files with another version, node list or votes.
     [[nodiscard]] std::uint64_t identity() const {
-        std::uint64_t hash = version;
+        std::uint64_t hash = device_removed ? ~version : version;
         for (NodeMask rest = listed; rest != 0; rest &= rest - 1) {
             hash = combine(combine(hash, count_of(~rest & (rest - 1))), votes_of(rest));
         }
         return hash;
     }
     [[nodiscard]] bool same_votes(const ClusterConfig& other) const {
-        bool same = listed == other.listed;
+        bool same = listed == other.listed && device_votes == other.device_votes;
         for (NodeMask rest = listed; same && rest != 0; rest &= rest - 1) {
             same = votes_of(rest) == other.votes_of(rest);
         }

@@ -67,7 +67,11 @@ class ConfigFaults {
         const NodeMask removable = listed_ & ~spared;
         const std::uint32_t what = draws_.below(100);
         FaultKind kind = fault::EditOptions{one_of(listed_)};
-        if (what < 40 && absent != 0) {
+        if (options_->quorum.device_votes != 0 && what % 2 == 0) {
+            using Device = fault::SetDevice::Device;
+            device_ = device_ == Device::kPresent ? Device::kAbsent : Device::kPresent;
+            kind = fault::SetDevice{one_of(listed_), device_};
+        } else if (what < 40 && absent != 0) {
             const NodeMask node = one_of(absent);
             listed_ |= node;
             kind = fault::AddNode{node};
@@ -205,6 +209,7 @@ class ConfigFaults {
     Schedule* schedule_;
     Draws draws_;
     NodeMask listed_;
+    fault::SetDevice::Device device_ = fault::SetDevice::Device::kPresent;
     Duration pace_;        // enough for a ring to form
     Duration edit_takes_;  // until all hosts have reloaded
 };

@@ -228,6 +228,16 @@ void draw_token_change(const Options& options, const Span& span, Schedule& sched
     }
 }
 
+void draw_key_changes(const Options& options, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kSchedule, kPlace<fault::ChangeKey>);
+    const auto quarter_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{4});
+    for (std::uint32_t quarter = 0; options.sealed && quarter < 2; ++quarter) {
+        const milliseconds at{(quarter + 1) * quarter_ms + draws.below(quarter_ms / 2 + 1)};
+        const milliseconds lasts{draws.pick(std::array{1, 20, 500})};
+        schedule.push_back({at, lasts, fault::ChangeKey{draw_group(draws, options.nodes)}});
+    }
+}
+
 // The times of faults are multiples of the timeout that excludes a node.
 Span span_of(const Options& options) {
     const bool shipped = options.timers == Timers::kShipped;
@@ -264,6 +274,7 @@ Schedule draw_schedule(const Options& options) {
         draw_slow_line(options, schedule);
         draw_sleep_faults(options, schedule);
         draw_migration(options, schedule);
+        draw_key_changes(options, schedule);
         return schedule;
     }
     const Span span = span_of(options);
@@ -307,6 +318,7 @@ Schedule draw_schedule(const Options& options) {
     if (profile.kinds == kAmbushes && options.nodes > 2) {
         draw_last_words(options, schedule);
     }
+    draw_key_changes(options, schedule);
     draw_flips(options, schedule);
     draw_host_pauses(options, schedule);
     draw_clocks(options, schedule);

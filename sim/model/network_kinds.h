@@ -246,6 +246,16 @@ struct SetToken {
     Fields fields() { return {{"nodes", nodes}, {"percent", percent, 50, 100}}; }
 };
 
+// On a sealed ring only. The other nodes get the key when the fault ends.
+struct ChangeKey {
+    static constexpr std::string_view kName = "change-key";
+    static constexpr std::string_view kSentence =
+        "reloads, which reach {early} first, bring a new key";
+    NodeMask early = 0;
+
+    Fields fields() { return {{"early", early}}; }
+};
+
 // The cut holds until the fault ends. Nodes in neither set restart when it begins.
 struct CutAtRecord {
     static constexpr std::string_view kName = "cut-at-record";

@@ -73,7 +73,18 @@ struct SetVotes {
     Fields fields() { return {{"nodes", nodes}, {"votes", votes, 0, 1'000'000}}; }
 };
 
-// In the config profiles only, as is the next.
+// In the config profiles only, as are the next two. The cluster must begin with a device.
+struct SetDevice {
+    static constexpr std::string_view kName = "set-device";
+    static constexpr std::string_view kSentence =
+        "the administrator makes the quorum device {device}, on {nodes} if possible";
+    enum class Device : std::uint8_t { kAbsent, kPresent };
+    NodeMask nodes = 0;
+    Device device{};
+
+    Fields fields() { return {{"nodes", nodes}, {"device", device, "absent, present"}}; }
+};
+
 struct EditOptions {
     static constexpr std::string_view kName = "edit-options";
     static constexpr std::string_view kSentence =

@@ -42,7 +42,8 @@ using FaultKind = std::variant<
     fault::EditOptions, fault::EditByHand, fault::SlowLine, fault::AddFiles, fault::DiskDamage,
     fault::Trap, fault::Sleep, fault::Interrupt, fault::RunFull,
     fault::UnsyncedConfig, fault::Restore,
-    fault::WriteBurst, fault::MoveLink, fault::PreferNetwork, fault::SetToken
+    fault::WriteBurst, fault::MoveLink, fault::PreferNetwork, fault::SetToken, fault::ChangeKey,
+    fault::SetDevice
     >;
 // clang-format on
 

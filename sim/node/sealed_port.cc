@@ -27,11 +27,15 @@ class SeededRandom : public totem::net::RandomSource {
     std::uint64_t count_ = 0;
 };
 
-std::vector<totem::net::ClusterKey> keys() {
+std::vector<totem::net::ClusterKey> keys(const totem::group::KeyRotation::Keys& names) {
     std::array<std::byte, totem::net::kKeyFileBytesMin> material{};
-    std::ranges::fill(material, std::byte{0x5A});
     std::vector<totem::net::ClusterKey> list;
-    list.emplace_back(material, "simulated");
+    for (const auto name : {std::optional(names.sends), names.also}) {
+        if (name) {
+            std::ranges::fill(material, std::byte{0x5A} ^ static_cast<std::byte>(*name));
+            list.emplace_back(material, "simulated");
+        }
+    }
     return list;
 }
 
@@ -41,7 +45,7 @@ struct SealedPort::Parts {
     Parts(const Options& options, Process self, totem::FramePool& pool)
         : random(draw(options.seed, Purpose::kSeal, self.node, self.life)),
           // AES depends on the processor, and a run must not.
-          seal({.self = id_of(self.node), .aes = false}, keys(), pool, random),
+          seal({.self = id_of(self.node), .aes = false}, keys({self.key, {}}), pool, random),
           networks(options.networks.count) {
         std::vector<totem::NodeId> nodes;
         for (std::uint32_t node = 0; node < options.nodes; ++node) {
@@ -59,6 +63,10 @@ SealedPort::SealedPort(const Options& options, Process self, totem::FramePool& p
     : parts_(std::make_unique<Parts>(options, self, pool)) {}
 
 SealedPort::~SealedPort() = default;
+
+void SealedPort::use(const totem::group::KeyRotation::Keys& names) {
+    parts_->seal.set_keys(keys(names));
+}
 
 totem::Datagram SealedPort::seal(const totem::Datagram& plain) {
     const auto head = totem::Bytes(plain.head).first(plain.head_size);

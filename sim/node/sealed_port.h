@@ -13,6 +13,7 @@
 #include "totem/core/effects.h"
 #include "totem/core/frame.h"
 #include "totem/core/types.h"
+#include "totem/group/key_rotation.h"
 
 namespace sim {
 
@@ -21,6 +22,7 @@ class SealedPort {
     struct Process {
         std::uint32_t node = 0;  // index
         std::uint32_t life = 0;
+        totem::group::KeyName key{};
     };
     SealedPort(const Options& options, Process self, totem::FramePool& pool);
     ~SealedPort();
@@ -29,6 +31,7 @@ class SealedPort {
     SealedPort(SealedPort&&) = delete;
     SealedPort& operator=(SealedPort&&) = delete;
 
+    void use(const totem::group::KeyRotation::Keys& names);
     [[nodiscard]] totem::Datagram seal(const totem::Datagram& plain);
 
     struct Opened {

@@ -59,8 +59,8 @@ void SimNode::make_machine() {
     config.seed = draw(world_.options.seed, Purpose::kBoot, index_, life_);
     if (world_.options.sealed) {
         config.frame_data_max -= SealedPort::overhead();
-        port_ =
-            std::make_unique<SealedPort>(world_.options, SealedPort::Process{index_, life_}, pool_);
+        port_ = std::make_unique<SealedPort>(
+            world_.options, SealedPort::Process{index_, life_, host_files_.key}, pool_);
     }
     if (world_.options.layer == Layer::kRing) {
         auto ring = make_ring_machine(config, pool_, kTraces);
@@ -108,6 +108,8 @@ void SimNode::boot(Instant now) {
     configuration_.reset();
     const std::uint64_t stored = ring_ids_.load(now);
     world_.recorder.publish(Started{where(), stored, DiskFate::kKept});
+    const auto key = static_cast<std::uint32_t>(host_files_.key);
+    world_.recorder.tell_checkers(KeysUsed{where(), key, key});
     const bool restored = config_host_ != nullptr && config_host_->has_restored_file();
     world_.recorder.publish(ConfigLoaded{where(), host_files_.config, false, restored});
     busy_until_ = now;
@@ -285,6 +287,9 @@ void SimNode::force_gather(Instant now) {
 }
 
 void SimNode::follow_networks(Instant now) {
+    if (stack_machine_ != nullptr && stack_machine_->loaded_key() != host_files_.key) {
+        command(now, HostCommand::kLoadKey);
+    }
     while (networks_ != nullptr && !paused()) {
         const auto change = networks_->next_change();
         if (!change) {

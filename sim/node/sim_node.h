@@ -87,7 +87,7 @@ class SimNode {
     void ask_votequorum(Instant now, std::span<const std::byte> request,
                         const std::optional<QuorumInput>& input = {});
     void submit_large(Instant now, std::uint32_t bytes);
-    // Tells the link layer of interfaces and reloads, unless the node is paused.
+    // Tells the daemon of interfaces, links, timers and its key, unless the node is paused.
     void follow_networks(Instant now);
 
     // Events of the queue. Those of an earlier life are ignored.
@@ -103,6 +103,7 @@ class SimNode {
     [[nodiscard]] const std::optional<Configured>& configuration() const { return configuration_; }
     // The host's corosync.conf, which the daemon reads at its next start or reload.
     [[nodiscard]] ClusterConfig& config_file() noexcept { return host_files_.config; }
+    [[nodiscard]] totem::group::KeyName& key_file() noexcept { return host_files_.key; }
     // Null unless it runs the link layer. Call follow_networks() after a change.
     [[nodiscard]] NodeNetworks* networks() const noexcept { return networks_.get(); }
     // Null outside the config profiles.

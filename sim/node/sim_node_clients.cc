@@ -209,6 +209,13 @@ void SimNode::request_host(const HostRequest& request) {
     if (!dying_ && request.kind == HostRequest::Kind::kReload) {
         config_host_->request(now_, HostCommand::kReload);
     }
+    if (!dying_ && request.kind == HostRequest::Kind::kUseKeys) {
+        const auto keys = stack_machine_->keys();
+        port_->use(keys);
+        world_.recorder.tell_checkers(
+            KeysUsed{where(), static_cast<std::uint32_t>(keys.sends),
+                     static_cast<std::uint32_t>(keys.also.value_or(keys.sends))});
+    }
     if (!dying_ && request.kind == HostRequest::Kind::kKeepVotes) {
         host_files_.tracked_votes = request.votes;
         world_.recorder.cover(Feature::kVotesTracked);

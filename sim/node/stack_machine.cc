@@ -63,6 +63,7 @@ StackMachine::StackMachine(const totem::RingConfig& config, const Options& optio
     : options_(&options),
       files_(&files),
       config_(files.config),
+      key_(files.key),
       tie_break_(tie_break_node(options, config_)),
       stack_(config, pool, mask),
       cmap_(store_, facts_of(config.self, config_)),
@@ -74,6 +75,9 @@ StackMachine::StackMachine(const totem::RingConfig& config, const Options& optio
       cpg_door_(cpg_),
       quorum_door_(quorum_),
       votequorum_door_(votes_) {
+    if (options.sealed) {
+        cfg_.start_with_key(key_);
+    }
     cmap_.set_reconciles();
     show_version();
     stack_.add(cmap_);
@@ -130,6 +134,10 @@ void StackMachine::run(HostCommand command, totem::group::Outbox& out) {
             }
             show_version();
             store_.flush(out);
+            return;
+        case HostCommand::kLoadKey:
+            key_ = files_->key;
+            cfg_.change_key(key_, out);
             return;
         case HostCommand::kResetExpected:
             votes_.give_up_override(out);

@@ -27,6 +27,7 @@ struct HostFiles {
     ClusterConfig config;
     std::uint32_t tracked_votes = 0;  // ev_tracking
     std::optional<votequorum::FormerVotes::Table> former_votes{};
+    totem::group::KeyName key{};  // of a sealed ring; it counts the changes
 };
 
 // What totemd's host tells votequorum. It is the token of a HostReply step.
@@ -37,7 +38,8 @@ enum class HostCommand : std::uint8_t {
     kReloadAndEndOverride,
     kAskAllToReload,
     kResetExpected,
-    kSetFormerVotes
+    kSetFormerVotes,
+    kLoadKey
 };
 
 class StackMachine : public Machine {
@@ -58,6 +60,9 @@ class StackMachine : public Machine {
     }
     // As loaded last.
     [[nodiscard]] const ClusterConfig& config() const noexcept { return config_; }
+    [[nodiscard]] totem::group::KeyName loaded_key() const noexcept { return key_; }
+    // In force, on a sealed ring.
+    [[nodiscard]] totem::group::KeyRotation::Keys keys() const { return cfg_.keys(); }
     // Both are asked for after nearly every step, and would take a pass over all nodes.
     [[nodiscard]] std::uint32_t highest_expected() const;
     [[nodiscard]] std::uint32_t tie_break() const noexcept { return tie_break_; }
@@ -95,6 +100,7 @@ class StackMachine : public Machine {
     const Options* options_;
     const HostFiles* files_;
     ClusterConfig config_;
+    totem::group::KeyName key_;
     std::uint32_t tie_break_;
     mutable std::optional<std::uint32_t> highest_expected_;  // absent: votes may have changed
     totem::group::Stack stack_;

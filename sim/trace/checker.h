@@ -84,6 +84,7 @@ class Checker {
     virtual void on(const Durable& event) { ignore(&event); }
     virtual void on(const Ignorable& event) { ignore(&event); }
     virtual void on(const FrameOpened& event) { ignore(&event); }
+    virtual void on(const KeysUsed& event) { ignore(&event); }
     virtual void on(const Gauge& event) { ignore(&event); }
     virtual void on(const QuorumView& event) { ignore(&event); }
     virtual void on(const ConfigLoaded& event) { ignore(&event); }

@@ -141,6 +141,12 @@ struct FrameOpened {
     bool accepted = false;
     std::uint64_t name = 0;  // the same for every copy
 };
+// At a start, and at each stage of a key change. Keys are numbered from 0.
+struct KeysUsed {
+    Where where;
+    std::uint32_t sends = 0;
+    std::uint32_t also = 0;  // it accepts both
+};
 // How much a node keeps of something: whenever that is more than ever in this life, or when nothing
 // should be left.
 struct Gauge {
