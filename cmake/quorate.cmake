@@ -60,12 +60,8 @@ if(QUORATE_SANITIZE)
     target_link_options(quorate_options INTERFACE -fsanitize=${QUORATE_SANITIZE})
 endif()
 
-# Plants the bugs of tests/mutants, each to be switched on by totem-sim --mutant, or in a test program
-# by QUORATE_MUTANT.
-option(QUORATE_MUTANTS "Build with planted bugs, for the tests of the checkers only" OFF)
-if(QUORATE_MUTANTS)
-    target_compile_definitions(quorate_options INTERFACE QUORATE_MUTANTS)
-endif()
+# For the copy that tests/mutants/run builds. It changes no flag, so that ccache has each unit without a bug already.
+option(QUORATE_MUTANTS "Let QUORATE_MUTANT switch a planted bug on in each test program" OFF)
 
 # quorate_shell(NAME SOURCES... [DEPENDS targets...]): a room that touches the world.
 function(quorate_shell name)
@@ -144,11 +140,12 @@ function(quorate_test_needing name need)
     set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
 endfunction()
 
-# quorate_test(NAME SOURCES... [DEPENDS targets...] [NEEDS need]): one GoogleTest program, one ctest entry. Its files
-# are compiled together: names that two of them have need a namespace of the file's own.
-# Runs in the source directory, where its data is.
+# quorate_test(NAME SOURCES... [DEPENDS targets...] [NEEDS need | ON_REQUEST]): one GoogleTest program, one ctest entry.
+# Its files are compiled together: names that two of them have need a namespace of the file's own.
+# Runs in the source directory, where its data is. With ON_REQUEST it is built only by name, and only
+# `ctest -C long` runs it.
 function(quorate_test name)
-    cmake_parse_arguments(ROOM "" NEEDS DEPENDS ${ARGN})
+    cmake_parse_arguments(ROOM ON_REQUEST NEEDS DEPENDS ${ARGN})
     foreach(library rapidcheck PkgConfig::KNET)
         if(library IN_LIST ROOM_DEPENDS AND NOT TARGET ${library})
             string(REPLACE PkgConfig::KNET libknet library ${library})
@@ -162,6 +159,7 @@ function(quorate_test name)
     add_executable(${name} ${ROOM_UNPARSED_ARGUMENTS})
     if(QUORATE_MUTANTS)
         target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/support/planted_bug.cc)
+        quorate_compile_alone(${CMAKE_SOURCE_DIR}/tests/support/planted_bug.cc)
     endif()
     target_link_libraries(${name} PRIVATE ${ROOM_DEPENDS} quorate_test_options GTest::gtest_main)
     # g++ 12 sees overflows in std::string and std::vector that are not there (GCC bug 105329 and kin);
@@ -173,6 +171,9 @@ function(quorate_test name)
     target_compile_definitions(${name} PRIVATE QUORATE_SOURCE_DIR=".")
     if(ROOM_NEEDS)
         quorate_test_needing(${name} "${ROOM_NEEDS}" $<TARGET_FILE:${name}> WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+    elseif(ROOM_ON_REQUEST)
+        set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+        add_test(NAME ${name} CONFIGURATIONS long COMMAND ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     else()
         add_test(NAME ${name} COMMAND ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     endif()

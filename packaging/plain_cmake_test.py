@@ -34,13 +34,16 @@ class PlainCMake(unittest.TestCase):
     def names(self, *options):
         return {test["name"] for test in json.loads(self.output("ctest", "--show-only=json-v1", *options))["tests"]}
 
-    def test_tests_come_with_their_library_and_the_long_one_stays_out(self):
+    def test_tests_come_with_their_library_and_the_long_ones_stay_out(self):
         self.assertIn("not built, since GTest is missing", self.configure("-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON"))
         self.assertEqual(self.names(), set())
         self.configure("-DQUORATE_TESTS=ON", status=1)
         self.configure("-UQUORATE_TESTS", "-UCMAKE_DISABLE_FIND_PACKAGE_GTest")
         self.assertLess({"totem_core_test", "e2e_ring"}, self.names())
-        self.assertEqual(self.names("-C", "long") - self.names(), {"sim_compare_compilers"})
+        self.assertEqual(self.names("-C", "long") - self.names(),
+                         {"sim_compare_compilers", "cfs_replica_mutants_test", "cfs_explorer_mutants_test"})
+        self.assertNotIn("mutants/plant ", self.output("ninja", "-t", "commands", "all"))
+        self.assertIn("mutants/plant ", self.output("ninja", "-t", "commands", "cfs_replica_mutants_test"))
 
     def test_either_switch_leaves_out_the_tests_and_their_clients(self):
         for off, on in ("BUILD_TESTING", "QUORATE_TESTS"), ("QUORATE_TESTS", "BUILD_TESTING"):

@@ -5,9 +5,7 @@
 #include "sim/ask/quantity_options.h"
 #include "sim/experiment/story.h"
 #include "sim/model/timers.h"
-#include "sim/node/invariant_report.h"
 #include "sim/scenario/units.h"
-#include "totem/core/mutant.h"
 
 namespace sim {
 
@@ -221,19 +219,6 @@ void add_run_options(CLI::App& command, Request& request, std::string& layer) {
             "shipped: totemd's defaults (odd seeds); short: a token of mostly 300 ms or 1 s (even "
             "seeds); legacy: short, and no phase ends early")
         ->check(CLI::IsMember({"shipped", "short", "legacy"}));
-#ifdef QUORATE_MUTANTS
-    command.add_option_function<std::string>(
-        "--mutant",
-        [&request](const std::string& name) {
-            static std::string kept;
-            kept = name;
-            totem::planted_bug = kept;
-            request.jobs = 1;  // the bug may hang a later seed than the one that catches it
-        },
-        "switch this planted bug on");
-    command.add_flag("--without-invariants", daemon_invariants_ignored,
-                     "leave the planted bug to the checkers: ignore S24 and Q19");
-#endif
     command.add_option("--scenario", request.scenario, "the same as the argument file")
         ->check(CLI::ExistingFile);
     command.add_option("file", request.scenario, "run this scenario file")->excludes("--scenario");

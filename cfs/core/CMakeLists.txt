@@ -22,7 +22,6 @@ quorate_core(cfs_core
 get_target_property(all_sources cfs_core SOURCES)
 set_source_files_properties(${all_sources} PROPERTIES UNITY_GROUP tree)
 set_source_files_properties(${replica_sources} PROPERTIES UNITY_GROUP replica)
-list(TRANSFORM replica_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 set_target_properties(cfs_core PROPERTIES UNITY_BUILD_MODE GROUP QUORATE_REPLICA_SOURCES "${replica_sources}")
 # What is replicated in memory only. It shares nothing with the replica.
 quorate_core(cfs_status

@@ -12,7 +12,6 @@
 #include "cfs/store/log_check.h"
 #include "cfs/store/sqlite_rows.h"
 #include "cfs/store/sqlite_store.h"
-#include "totem/core/mutant.h"
 #include "totem/host/durable_file.h"
 #include "totem/net/file_descriptor.h"
 
@@ -260,9 +259,6 @@ totem::Result<Database, StoreError> open_for_writing(const std::string& path, bo
     Database database = open_handle(path, SQLITE_OPEN_READWRITE);
     if (!database || !execute(database, kOpened)) {
         return Unexpected{open_error(database, path, "cannot be opened")};
-    }
-    if (TOTEM_MUTANT(log_not_synced)) {
-        static_cast<void>(execute(database, "PRAGMA synchronous = NORMAL;"));
     }
     return database;
 }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "totem/core/mutant.h"
-
 namespace reconfig::rejoin {
 
 namespace {
@@ -38,9 +36,7 @@ Holders holders_of(const Candidate& file, const RingState& ring, const Peers& pe
     return holders;
 }
 
-bool is_majority(totem::Votes votes) {
-    return votes.is_majority(totem::tie_wins_if(TOTEM_MUTANT(half_confirms_file)));
-}
+bool is_majority(totem::Votes votes) { return votes.is_majority(totem::Tie::kLoses); }
 
 }  // namespace
 

@@ -8,7 +8,6 @@
 #include "reconfig/rejoin/relation.h"
 #include "totem/core/check.h"
 #include "totem/core/hash.h"
-#include "totem/core/mutant.h"
 
 namespace reconfig::rejoin {
 
@@ -137,7 +136,7 @@ void OwnFile::follow(Instant now, const Setup& setup, const RingState& ring, con
 // The keeper remembers it, since that ring loses its override whenever one of its nodes reboots.
 // A node that is outvoted was overridden beside a running cluster, and has taken nothing over.
 void OwnFile::notice_takeover(Instant now, const Peers& peers) {
-    returning_ = returning_ && own_.quorum == Quorum::kNone && !TOTEM_MUTANT(stale_keeper_joins);
+    returning_ = returning_ && own_.quorum == Quorum::kNone;
     const auto was_seen = [this](NodeId node) { return is_among(origin_.seen, node); };
     const auto may_take_over = [&](NodeId node) {
         const auto has_outvoted_it = [&](const Peers::value_type& entry) {

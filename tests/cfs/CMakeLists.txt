@@ -35,13 +35,18 @@ quorate_test(cfs_replica_random_test
 # First, since with sanitizers it takes longest.
 set_tests_properties(cfs_replica_random_test PROPERTIES COST 1)
 quorate_test(cfs_outages_test outages_test.cc outage_stories_test.cc DEPENDS cfs_test_cluster)
-# The same with planted bugs, so the replica is compiled once more.
+# The same with planted bugs, so the replica is compiled once more. Only its .cc files come from the planted copy:
+# the headers must be those of the libraries that it is linked with, so a bug in a header has no effect here.
 get_target_property(replica_sources cfs_core QUORATE_REPLICA_SOURCES)
-add_library(cfs_replica_with_mutants OBJECT ${replica_sources})
+list(TRANSFORM replica_sources PREPEND ${CMAKE_BINARY_DIR}/planted/cfs/core/)
+add_custom_target(planted_copy
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/mutants/plant ${CMAKE_BINARY_DIR}/planted
+    BYPRODUCTS ${replica_sources} VERBATIM)
+add_library(cfs_replica_with_mutants OBJECT EXCLUDE_FROM_ALL ${replica_sources})
+add_dependencies(cfs_replica_with_mutants planted_copy)
 target_link_libraries(cfs_replica_with_mutants PRIVATE quorate_test_options)
-target_compile_definitions(cfs_replica_with_mutants PRIVATE QUORATE_MUTANTS)
 target_compile_options(cfs_replica_with_mutants PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-quorate_test(cfs_replica_mutants_test
+quorate_test(cfs_replica_mutants_test ON_REQUEST
     replica_mutants_test.cc other_cluster_test.cc replica_schedule.cc cluster.cc cluster_checks.cc
     diverged_test.cc lost_changes_test.cc
     # stdc++ first, or lld takes a std::string function for GoogleTest from the replica in cfs_core.

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/mutants/mutant.h"
 #include "totem/core/hash.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::testing {
 
@@ -18,13 +18,7 @@ std::uint64_t drawn(std::uint64_t seed, std::uint64_t what) {
 }
 
 // Such a bug is to prove the checks of this cluster, so it must get past the invariants.
-bool has_planted_bug() {
-#ifdef QUORATE_MUTANTS
-    return !totem::planted_bug.empty();
-#else
-    return false;
-#endif
-}
+bool has_planted_bug() { return !totem::planted_bug.empty(); }
 
 }  // namespace
 

@@ -3,7 +3,7 @@
 
 #include "cfs/core/replica/promise_record.h"
 #include "tests/cfs/site.h"
-#include "totem/core/mutant.h"
+#include "tests/mutants/mutant.h"
 
 namespace diverged_test {
 

@@ -3,7 +3,7 @@
 
 #include "tests/cfs/running_cluster.h"
 #include "tests/cfs/site.h"
-#include "totem/core/mutant.h"
+#include "tests/mutants/mutant.h"
 
 namespace lost_changes_test {
 

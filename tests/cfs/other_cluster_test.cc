@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/cfs/cluster.h"
-#include "totem/core/mutant.h"
+#include "tests/mutants/mutant.h"
 
 namespace {
 

@@ -1,12 +1,12 @@
 // Planted bugs of the replication protocol, each caught by the random schedules: built from the
-// same sources with QUORATE_MUTANTS.
+// copy that tests/mutants/plant makes.
 #include <string>
 
 #include <gtest/gtest.h>
 
 #include "tests/cfs/cluster.h"
 #include "tests/cfs/replica_schedule.h"
-#include "totem/core/mutant.h"
+#include "tests/mutants/mutant.h"
 
 namespace {
 

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "totem/core/mutant.h"
+#include "tests/mutants/mutant.h"
 
 namespace {
 

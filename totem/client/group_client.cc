@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace totem::client {
 
@@ -202,9 +201,8 @@ void GroupClient::pump(Link& link, Instant now, Effects& out) {
             request(link, Awaits::kReply, out);
             break;
         case Stage::kTrack:
-            link.request = quorum_track_start(
-                kTrackCurrent | kTrackChanges |
-                (options_.lease && !TOTEM_MUTANT(client_outlives_lease) ? kTrackLease : 0));
+            link.request = quorum_track_start(kTrackCurrent | kTrackChanges |
+                                              (options_.lease ? kTrackLease : 0));
             request(link, Awaits::kReply, out);
             break;
         case Stage::kClosed:

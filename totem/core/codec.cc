@@ -1,7 +1,6 @@
 #include "totem/core/codec.h"
 
 #include "totem/core/byte_io.h"
-#include "totem/core/mutant.h"
 
 namespace totem {
 namespace {
@@ -243,14 +242,12 @@ Result<Join, DecodeError> decode_join(Bytes frame) {
     const std::uint32_t proc_count = in.u32();
     const std::uint32_t failed_count = in.u32();
     join.ring_seq = in.u64();
-    const bool wraps = TOTEM_MUTANT(list_lengths_wrap);
-    if (!wraps && (proc_count > kProcessorsMax || failed_count > kProcessorsMax)) {
+    if (proc_count > kProcessorsMax || failed_count > kProcessorsMax) {
         return Unexpected{DecodeError::kTooMany};
     }
     // Bytes behind the lists are tolerated, as every deployed peer does (wire.md 3.4).
-    const std::size_t nodes =
-        wraps ? proc_count + failed_count : std::size_t{proc_count} + failed_count;
-    if (in.left() < kNodeBytes * nodes && !TOTEM_MUTANT(short_join_is_fine)) {
+    const std::size_t nodes = std::size_t{proc_count} + failed_count;
+    if (in.left() < kNodeBytes * nodes) {
         return Unexpected{DecodeError::kTooShort};
     }
     auto proc = read_nodes(in, proc_count);

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "totem/core/machine.h"
-#include "totem/core/mutant.h"
 
 namespace totem {
 
@@ -28,7 +27,7 @@ void Machine::enter_commit() {
     ring_started_ = false;
     enter_state(State::kCommit, 0);
     ++context_.stats.commit_entered;
-    if (numbers_.usable(ring_.seq) || TOTEM_MUTANT(commit_before_durable)) {
+    if (numbers_.usable(ring_.seq)) {
         return send_commit_token();
     }
     commit_waits_ = true;
@@ -40,7 +39,7 @@ void Machine::enter_commit() {
 void Machine::write_own_entry() {
     CommitToken& token = *commit_;
     CommitEntry& own = token.entries[token.memb_index];
-    own = {.ring = TOTEM_MUTANT(old_ring_saved_again) ? ring_ : installed_ring_,
+    own = {.ring = installed_ring_,
            .aru = installed_.aru(),
            .high_delivered = installed_.delivered(),
            .received_flg = installed_.aru() == installed_.high_seq()};
@@ -103,8 +102,7 @@ void Machine::on_commit_token(const FrameRef& frame) {
     }
     const bool first_pass = state_ == State::kGather && acceptable_first_pass(*token);
     const bool second_pass = state_ == State::kCommit && completes_commit(*token);
-    const bool starts_ring = state_ == State::kRecovery && representative() &&
-                             (!ring_started_ || TOTEM_MUTANT(ring_started_again)) &&
+    const bool starts_ring = state_ == State::kRecovery && representative() && !ring_started_ &&
                              completes_commit(*token);
     if (!first_pass && !second_pass && !starts_ring) {
         return refuse(frame.bytes(), FrameRefusal::kLate);

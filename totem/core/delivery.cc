@@ -3,7 +3,6 @@
 #include <vector>
 
 #include "totem/core/codec.h"
-#include "totem/core/mutant.h"
 
 namespace totem {
 
@@ -30,9 +29,8 @@ void deliver_before_transition(const RingId& ring, Seq delivered_by_some, Orderi
                                Effects& out) {
     while (const ReceiveWindow::Entry* entry = old.find(old.delivered() + 1)) {
         const Seq seq = old.delivered() + 1;
-        const bool unproven = delivered_by_some < seq || TOTEM_MUTANT(safe_by_others_forgotten);
-        if (unproven && entry->guarantee == Guarantee::kSafe &&
-            !TOTEM_MUTANT(safe_before_transition)) {
+        const bool unproven = delivered_by_some < seq;
+        if (unproven && entry->guarantee == Guarantee::kSafe) {
             break;
         }
         deliver(*entry, seq, ring, out);
@@ -46,12 +44,9 @@ void deliver_after_transition(const RingId& ring, const Recovery& recovery, Orde
     for (Seq seq = old.delivered() + 1; seq <= old.high_seq(); ++seq) {
         const ReceiveWindow::Entry* entry = old.find(seq);
         gap = gap || entry == nullptr;
-        if (TOTEM_MUTANT(nothing_after_gap) && gap) {
-            return;
-        }
         const bool wanted =
-            entry != nullptr && (!gap || recovery.transitional().contains(entry->from) ||
-                                 recovery.obliged(seq) || TOTEM_MUTANT(everything_after_gap));
+            entry != nullptr &&
+            (!gap || recovery.transitional().contains(entry->from) || recovery.obliged(seq));
         if (wanted) {
             deliver(*entry, seq, ring, out);
         }

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "totem/core/machine.h"
-#include "totem/core/mutant.h"
 
 namespace totem {
 
@@ -21,9 +20,6 @@ void Machine::enter_gather(GatherReason reason) {
     }
     if (!(ring_ == installed_ring_)) {
         membership_.leave_ring(ring_);
-        if (TOTEM_MUTANT(old_number_restored)) {
-            numbers_.enter(installed_ring_.seq);
-        }
     }
     timers_.cancel_all();
     stored_ = {};
@@ -35,7 +31,7 @@ void Machine::enter_gather(GatherReason reason) {
     ++context_.stats.continuous_gather;
 
     membership_.begin_round();
-    start(TimerId::kConsensus, config().consensus * (TOTEM_MUTANT(consensus_too_late) ? 3 : 1));
+    start(TimerId::kConsensus, config().consensus);
     if (config().send_join.count() > 0) {
         start(TimerId::kJoin, join_delay());
         return;
@@ -87,7 +83,7 @@ void Machine::send_leave() {
         .failed = membership_.failed()};
     leave.proc.erase(self());
     leave.failed.erase(self());
-    if (!leave.failed.full() && !TOTEM_MUTANT(leaver_not_named)) {
+    if (!leave.failed.full()) {
         leave.failed.insert(self());
     }
     context_.multicast(encode(*context_.pool, leave));
@@ -171,18 +167,13 @@ bool Machine::ignores(const Join& join) const {
     const bool leave = join.from == kNoNode;
     switch (state_) {
         case State::kOperational:
-            if (TOTEM_MUTANT(join_ignored)) {
-                return true;
-            }
             if (!membership_.members().contains(sender)) {
                 // A leave of a stranger is none of our business. One that has excluded a member of
                 // this ring cannot become part of it in this gather, and would only split it.
                 return leave || membership_.goes_alone(join) ||
-                       (join.failed.contains_any(membership_.members()) &&
-                        !TOTEM_MUTANT(accusation_heeded));
+                       join.failed.contains_any(membership_.members());
             }
-            return (join.ring_seq < ring_.seq && !TOTEM_MUTANT(late_join_heeded)) ||
-                   (!leave && join.failed.contains(self()) && !TOTEM_MUTANT(accusation_heeded));
+            return join.ring_seq < ring_.seq || (!leave && join.failed.contains(self()));
         case State::kGather:
             return membership_.goes_alone(join);
         case State::kCommit:

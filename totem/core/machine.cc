@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <variant>
 
-#include "totem/core/mutant.h"
-
 namespace totem {
 
 Machine::Machine(const RingConfig& config, FramePool& pool, MessageSource& source, TraceMask mask)
@@ -176,9 +174,6 @@ void Machine::notice_pause() {
                         .a = static_cast<std::uint64_t>((context_.now - *due).count()),
                         .b = static_cast<std::uint64_t>(allowed.count())});
         timers_.restart_all(context_.now);
-        if (TOTEM_MUTANT(pause_not_flushed)) {
-            return;
-        }
         drain_until_ = context_.now + config().join;
     } else if (drain_until_ && *drain_until_ <= context_.now) {
         drain_until_.reset();

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace totem {
 
@@ -37,9 +36,7 @@ ReceiveWindow::Insert ReceiveWindow::insert(Seq seq, Entry entry) {
     if (high_seq_ < seq) {
         high_seq_ = seq;
     }
-    // The planted limit is one that a simulated ring reaches.
-    const bool frozen = TOTEM_MUTANT(aru_stops_at_wide_gap) && high_seq_ - aru_ > 32;
-    while (!frozen && aru_ < high_seq_ && !slots_[index(aru_ + 1)].frame.empty()) {
+    while (aru_ < high_seq_ && !slots_[index(aru_ + 1)].frame.empty()) {
         ++aru_;
     }
     return Insert::kStored;

@@ -14,7 +14,6 @@
 
 #include "totem/core/check.h"
 #include "totem/core/hash.h"
-#include "totem/core/mutant.h"
 #include "totem/core/types.h"
 
 namespace totem {
@@ -50,7 +49,7 @@ class RingNumbers {
         TOTEM_CHECK(stored <= kLargest);
         usable_ = stored;
         requested_ = usable_;
-        own_ = usable_ + (TOTEM_MUTANT(ring_number_reused) ? 0 : 1);
+        own_ = usable_ + 1;
         highest_ = own_;
     }
     // A number that a file may hold.

@@ -5,7 +5,6 @@
 #include "totem/core/copy_bytes.h"
 #include "totem/core/delivery.h"
 #include "totem/core/machine.h"
-#include "totem/core/mutant.h"
 
 namespace totem {
 
@@ -14,15 +13,9 @@ void Machine::on_token(const FrameRef& frame) {
     if (!token) {
         return refuse(frame.bytes(), static_cast<std::uint64_t>(token.error()));
     }
-    const bool other_ring = !(token->ring == ring_) && !TOTEM_MUTANT(token_of_any_ring);
-    const bool repeated = Seq{token->token_seq} <= token_seq_ && !TOTEM_MUTANT(token_taken_again);
-    const bool listens = in_ring() || TOTEM_MUTANT(token_taken_in_gather);
-    if (listens && !other_ring && TOTEM_MUTANT(aru_of_any_token)) {
-        current().token_received(token->aru);
-    }
-    if (listens && !other_ring && TOTEM_MUTANT(loss_timer_restarted)) {
-        start(TimerId::kTokenLoss, config().token);
-    }
+    const bool other_ring = !(token->ring == ring_);
+    const bool repeated = Seq{token->token_seq} <= token_seq_;
+    const bool listens = in_ring();
     if (!listens || other_ring || repeated) {
         const TokenDrop why = !listens     ? TokenDrop::kWrongState
                               : other_ring ? TokenDrop::kOtherRing
@@ -111,7 +104,7 @@ void Machine::visit(OrfToken& token) {
     }
     const bool hold = representative() && hold_rule_.representative_holds(config());
     believes_held_ = !representative() && hold_rule_.member_believes_held(config());
-    start(TimerId::kTokenLoss, config().token * (TOTEM_MUTANT(token_loss_too_late) ? 3 : 1));
+    start(TimerId::kTokenLoss, config().token);
     pass_on(token, hold);
     if (state_ == State::kOperational) {
         deliver_regular(installed_, ring_, *context_.out);
@@ -179,7 +172,7 @@ std::uint32_t Machine::room(const OrfToken& token) const {
 // those and there are more, the next ring goes on where this one ended.
 bool Machine::gathers_for_full_recovery(const OrfToken& token) {
     const bool full = state_ == State::kRecovery && recovery_.backlog() > 0 && room(token) == 0;
-    if (!full || !(token.aru == token.seq) || TOTEM_MUTANT(recovery_never_full)) {
+    if (!full || !(token.aru == token.seq)) {
         return false;
     }
     enter_gather(GatherReason::kRecoveryFull);
@@ -235,9 +228,6 @@ FrameRef Machine::next_frame(Seq seq, ReceiveWindow::Entry& entry) {
 
 // totem.md 5.4. seq is compared after the own sends.
 void Machine::lower_or_raise_aru(OrfToken& token) const {
-    if (TOTEM_MUTANT(aru_not_lowered) && token.aru_addr != self() && token.aru_addr != kNoNode) {
-        return;
-    }
     if (current().aru() < token.aru || token.aru_addr == self() || token.aru_addr == kNoNode) {
         token.aru = current().aru();
         token.aru_addr = token.aru == token.seq ? kNoNode : self();
@@ -344,7 +334,7 @@ void Machine::on_data(const FrameRef& frame) {
         return;  // sent again for somebody else; this node has it
     }
     ++context_.stats.mcast_rx;
-    if (in_ring() && (header->ring == ring_ || TOTEM_MUTANT(data_of_any_ring))) {
+    if (in_ring() && header->ring == ring_) {
         store(frame, *header, forming_members_, current());
         if (state_ == State::kOperational) {
             deliver_regular(installed_, ring_, *context_.out);

@@ -10,7 +10,6 @@
 #include "totem/core/codec.h"
 #include "totem/core/config.h"
 #include "totem/core/hash.h"
-#include "totem/core/mutant.h"
 
 namespace totem {
 
@@ -22,8 +21,7 @@ class HoldRule {
     // A fresh token arrived, before this node changes it. True when its seq did not move.
     bool visit(const OrfToken& token) {
         const bool moved = !seen_ || !(token.seq == last_seq_);
-        const bool missing =
-            (!token.rtr.empty() || !(token.aru == token.seq)) && !TOTEM_MUTANT(held_while_missing);
+        const bool missing = !token.rtr.empty() || !(token.aru == token.seq);
         quiet_visits_ = moved || missing ? 0 : quiet_visits_ + 1;
         last_seq_ = token.seq;
         seen_ = true;

@@ -12,7 +12,6 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "totem/core/mutant.h"
 #include "totem/core/ring_numbers.h"
 
 namespace totem {
@@ -34,10 +33,7 @@ struct UsedNumbers {
         if (last != 0 && (stored == asked || stored == durable)) {
             return last;
         }
-        const bool believed = TOTEM_MUTANT(clock_not_asked) && stored != 0;
-        const std::uint64_t clock = believed ? 0 : clock_ms;
-        const std::uint64_t without = spread(RingNumbers::start_over(stored, clock), clock);
-        return TOTEM_MUTANT(rolled_back_file_believed) ? without : std::max(without, last);
+        return std::max(spread(RingNumbers::start_over(stored, clock_ms), clock_ms), last);
     }
 
     // With a clock far behind the file, two boots would start at the same number if the first one's

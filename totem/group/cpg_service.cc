@@ -6,7 +6,6 @@
 #include <string>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 #include "totem/core/pmxcfs_groups.h"
 #include "totem/group/fencing_clients.h"
 
@@ -142,8 +141,7 @@ bool CpgService::send(const GroupName& group, std::uint32_t pid, std::span<const
     Body<kMcastHeadBytes> body;
     body.group(16, group).put(152, static_cast<std::uint32_t>(payload.size())).put(160, pid);
     body.put(168, raw(self_));
-    return multicast(kMcast, body.sent(), payload,
-                     TOTEM_MUTANT(safe_sent_as_agreed) ? Guarantee::kAgreed : guarantee, out);
+    return multicast(kMcast, body.sent(), payload, guarantee, out);
 }
 
 bool CpgService::send_part(const GroupName& group, std::uint32_t pid, const Part& part,
@@ -172,9 +170,6 @@ void CpgService::sync_begin(const RingId& ring, std::span<const NodeId> transiti
         came_along_.assign(transitional.begin(), transitional.end());
         activated_ = false;
         return;
-    }
-    if (TOTEM_MUTANT(aborted_sync_forgotten)) {
-        came_along_.assign(transitional.begin(), transitional.end());
     }
     std::erase_if(came_along_, [&](NodeId node) { return !contains(transitional, node); });
 }
@@ -238,7 +233,7 @@ void CpgService::on_wake(Outbox& out) { send_waiting_leaves(out); }
 CpgService::Changes CpgService::lost_with_their_nodes() const {
     Changes changes;
     for (const auto& [name, process] : remote_processes(table_, self_)) {
-        if (!contains(came_along_, process.node) && !TOTEM_MUTANT(ghosts_in_groups)) {
+        if (!contains(came_along_, process.node)) {
             changes[name].push_back({process, CpgReason::kNodeDown});
         }
     }

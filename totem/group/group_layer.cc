@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace totem::group {
 
@@ -26,31 +25,20 @@ void GroupLayer::on_delivery(const Delivery& delivery) {
 // The rest of the old ring is still to come after a transitional configuration, so reassembly
 // changes sets only at the regular one, while sending does so at once.
 void GroupLayer::on_configuration(const Configuration& change) {
-    if (change.kind == Configuration::Kind::kRegular || !TOTEM_MUTANT(vouches_after_gap)) {
-        set_vouching(false);
-    }
+    set_vouching(false);
     if (change.kind == Configuration::Kind::kTransitional) {
         multiplexer_.on_configuration(change);
         packer_.begin_transition();
-        if (TOTEM_MUTANT(departed_forgotten_early)) {
-            reassembly_.forget(change.left);
-        }
-        if (TOTEM_MUTANT(reassembly_switched_early)) {
-            reassembly_.select(Lane::kTransitional);
-        }
         left_ = change.left;
         return;
     }
     // Not earlier: the last frames of the departed came after the transitional configuration, and
     // may end a message that began before it. What is still open now never ends, and a departed
     // node that is back as a new process would find its first frames refused.
-    if (TOTEM_MUTANT(departed_remembered)) {
-        left_.clear();
-    }
     reassembly_.forget(left_);
     left_.clear();
     joined_since_sync_ = joined_since_sync_ || !change.joined.empty();
-    reassembly_.select(TOTEM_MUTANT(one_reassembly_set) ? Lane::kNormal : Lane::kTransitional);
+    reassembly_.select(Lane::kTransitional);
     multiplexer_.on_configuration(change);
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "totem/core/mutant.h"
 #include "totem/group/state_hash.h"
 
 namespace totem::group {
@@ -90,7 +89,7 @@ KeyRotation::Keys KeyRotation::keys() const {
         case Stage::kOffered:
             return {sends_, next_};
         case Stage::kSwitched:
-            return {sends_, TOTEM_MUTANT(old_key_dropped_at_switch) ? sends_ : before_};
+            return {sends_, before_};
         case Stage::kSteady:
             break;
     }
@@ -115,7 +114,7 @@ std::vector<NodeId> KeyRotation::awaited() const {
 }
 
 void KeyRotation::advance() {
-    if (stage_ == Stage::kOffered && (awaited().empty() || TOTEM_MUTANT(key_used_on_receipt))) {
+    if (stage_ == Stage::kOffered && awaited().empty()) {
         switch_to(next_);
         return;
     }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 #include "totem/group/messages.h"
 
 namespace totem::group {
@@ -170,7 +169,7 @@ void Multiplexer::begin_sync(const Configuration& regular) {
     out_->announce_capabilities();
     out_->multicast_sync(encode_service_build(regular.ring, ids));
     for (Service* service : services_) {
-        if (service->synchronises() && !TOTEM_MUTANT(sync_begun_one_by_one)) {
+        if (service->synchronises()) {
             service->sync_begin(regular.ring, transitional_, regular.members, *out_);
         }
     }
@@ -202,9 +201,6 @@ void Multiplexer::take_turn() {
     }
     Service* service = find(*current);
     if (service != nullptr && service->synchronises()) {
-        if (TOTEM_MUTANT(sync_begun_one_by_one)) {  // nobody was heard in this round: all miss
-            service->sync_begin(sync_.ring(), transitional_, sync_.missing(), *out_);
-        }
         out_->enter_turn();
         const SyncStep step = service->sync_step(*out_);
         out_->leave_turn();

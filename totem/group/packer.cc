@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 #include "totem/group/capabilities.h"
 #include "totem/group/messages.h"
 
@@ -73,9 +72,6 @@ void Packer::begin_transition() {
     active_ = Lane::kTransitional;
     lane(Lane::kTransitional).clear(Filler{}.pieces());
     lane(Lane::kRingBound).clear(Filler{}.pieces());
-    if (TOTEM_MUTANT(waiting_forgotten)) {
-        lane(Lane::kNormal).clear(Filler{}.pieces());
-    }
 }
 
 void Packer::end_transition(bool send_again) {
@@ -96,8 +92,7 @@ Lane Packer::outgoing() const noexcept {
         const bool bound = lane(Lane::kRingBound).frames() > 0;
         return bound && !lane(Lane::kNormal).mid_message() ? Lane::kRingBound : Lane::kNormal;
     }
-    const bool leaks = TOTEM_MUTANT(clients_in_sync) && lane(active_).frames() == 0;
-    return leaks ? Lane::kNormal : active_;
+    return active_;
 }
 
 MessageSource::Outgoing Packer::take() {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "totem/core/copy_bytes.h"
-#include "totem/core/mutant.h"
 #include "totem/group/messages.h"
 
 namespace totem::group {
@@ -85,9 +84,6 @@ bool Reassembly::append(Assembly& assembly, std::span<const std::byte> part) {
         FrameRef larger = pool_->allocate(std::min(room, kReassemblyBytesMax));
         copy_bytes(assembly.buffer.bytes().first(assembly.used), larger.writable());
         assembly.buffer = std::move(larger);
-    }
-    if (TOTEM_MUTANT(long_message_repeats_part) && assembly.used > UINT16_MAX) {
-        part = assembly.buffer.bytes().subspan(assembly.used - part.size(), part.size());
     }
     if (!part.empty()) {
         std::memcpy(assembly.buffer.writable().subspan(assembly.used, part.size()).data(),

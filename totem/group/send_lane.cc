@@ -8,7 +8,6 @@
 #include "totem/core/check.h"
 #include "totem/core/codec.h"
 #include "totem/core/copy_bytes.h"
-#include "totem/core/mutant.h"
 #include "totem/group/messages.h"
 
 namespace totem::group {
@@ -188,7 +187,7 @@ std::size_t SendLane::open_room() const noexcept {
 
 bool SendLane::joins_open_frame(Guarantee guarantee, std::size_t bytes) const noexcept {
     const std::size_t room = open_room();
-    return (guarantee == open_guarantee_ || TOTEM_MUTANT(safe_joins_agreed_frame)) &&
+    return guarantee == open_guarantee_ &&
            (bytes <= room || (room >= kFirstPartMin && last_fragment_ < kChainFrames));
 }
 

@@ -4,7 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "totem/core/mutant.h"
 #include "totem/group/capabilities.h"
 #include "totem/group/messages.h"
 
@@ -44,10 +43,6 @@ bool StackOutbox::push(Lane lane, ServiceId service, std::uint16_t function,
     const std::size_t bytes = Pieces{{}, parts}.bytes();
     if (bytes > kMessageBytesMax) {
         return false;
-    }
-    if (TOTEM_MUTANT(says_sent_in_sync) && lane == Lane::kNormal &&
-        packer_->active() == Lane::kTransitional) {
-        return true;
     }
     const auto head =
         encode_services_head({static_cast<std::uint8_t>(service), function,

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "totem/core/mutant.h"
 #include "totem/link/exclusion_time.h"
 
 namespace totem::link {
@@ -83,17 +82,13 @@ void FailureDetector::judge(Instant now, const Candidate& candidate, Findings& f
     }
     const Timing& timing = settings_->timing;
     const Instant grace = candidate.since + timing.contact / 2;
-    const Duration timeout =
-        TOTEM_MUTANT(excluded_too_early) ? timing.contact * 3 / 4 : timing.contact;
-    const Instant lapse = contact->confirmed_at ? *contact->confirmed_at + timeout : grace;
+    const Instant lapse = contact->confirmed_at ? *contact->confirmed_at + timing.contact : grace;
     if (quarantine_->applies(now, *contact) && reached(now, grace)) {
         findings.silent.push_back(candidate.node);
         findings.overdue = reached(now, excused_until_) || findings.overdue;
     } else if (reached(now, std::max(lapse, grace))) {
         findings.silent.push_back(candidate.node);
-        const Duration wait =
-            TOTEM_MUTANT(excluded_too_late) ? timing.contact : exclusion_wait(timing);
-        const Instant due = std::max({lapse + wait, grace, excused_until_});
+        const Instant due = std::max({lapse + exclusion_wait(timing), grace, excused_until_});
         findings.overdue = (!contact->flaps() && reached(now, due)) || findings.overdue;
     } else if (contact->withdrawal != Withdrawal::kNone && contact->echoed_at >= candidate.since) {
         findings.withdrawn.push_back(candidate.node);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "totem/core/copy_bytes.h"
-#include "totem/core/mutant.h"
 #include "totem/link/size_search.h"
 
 namespace totem::link {
@@ -62,8 +61,7 @@ void Fragmenter::cut(const Datagram& datagram, std::size_t limit, std::uint32_t 
     const std::size_t piece = limit - kFragmentHeaderBytes;
     Fragment fragment{self_, id, static_cast<std::uint16_t>(total),
                       static_cast<std::uint16_t>(piece), 0};
-    const std::size_t end = TOTEM_MUTANT(last_byte_not_fragmented) ? total - 1 : total;
-    for (std::size_t offset = 0; offset < end; offset += piece, ++fragment.index) {
+    for (std::size_t offset = 0; offset < total; offset += piece, ++fragment.index) {
         Datagram& part = out.emplace_back();
         part.link = datagram.link;
         part.to = datagram.to;

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "totem/core/mutant.h"
 #include "totem/link/exclusion_time.h"
 
 namespace totem::link {
@@ -27,9 +26,7 @@ Leases::Leases(Instant now, const Settings& settings, Router& router, Relay& rel
     : settings_(&settings), router_(&router), relay_(&relay), pool_(&pool) {
     reconfigure(now);
     for (Entry& entry : entries_) {
-        entry.inherited_until = TOTEM_MUTANT(grants_forgotten_at_start)
-                                    ? now
-                                    : now + with_margin(settings.config.detection);
+        entry.inherited_until = now + with_margin(settings.config.detection);
         entry.owed_until = now + settings.config.detection;
     }
 }
@@ -179,8 +176,7 @@ bool Leases::take_request(Instant now, Entry& entry, std::uint64_t incarnation,
     }
     if (!same) {
         entry.previous_incarnation = std::exchange(entry.incarnation, incarnation);
-    } else if (report.requested.count() == 0 && entry.requested.count() != 0 &&
-               !TOTEM_MUTANT(release_ignored)) {
+    } else if (report.requested.count() == 0 && entry.requested.count() != 0) {
         entry.granted_until = std::min(entry.granted_until, entry.pinned_until);
     } else if (report.bounded) {
         // The long grants of a token timeout that has been lowered since must not delay failover.
@@ -259,7 +255,7 @@ void Leases::tick(Instant now, std::vector<Datagram>& out) {
     for (Entry& entry : entries_) {
         entry.answers = 0;
         if (enabled() && entry.member_since && entry.support == Support::kYes &&
-            relay_->carries(entry.node) && !TOTEM_MUTANT(lease_not_relayed)) {
+            relay_->carries(entry.node)) {
             relay_->send(frame_for(now, entry), out);
         }
     }
@@ -310,8 +306,7 @@ Instant Leases::barrier_at(Instant now) const {
     for (const Entry& entry : entries_) {
         if (entry.member_since && entry.listed && ends_soon(now, entry)) {
             at = std::max(at, installed_at_ + settings_->timing.contact / 2);
-        } else if (!entry.member_since && entry.support != Support::kNo &&
-                   !TOTEM_MUTANT(grants_not_waited_out)) {
+        } else if (!entry.member_since && entry.support != Support::kNo) {
             at = std::max(at, entry.granted_until);
         }
     }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <bit>
 
-#include "totem/core/mutant.h"
-
 namespace totem::link {
 
 void PathMonitor::restart(std::uint64_t round) {
@@ -68,7 +66,7 @@ void PathMonitor::judge(Instant now, std::uint64_t round, const Timing& timing, 
 
 Fault PathMonitor::evidence(Instant now, const Timing& timing) const {
     const bool lasts = misses_ >= kMissesForFault && now - missing_since_ >= timing.fault_after;
-    if (lasts || (TOTEM_MUTANT(burst_is_a_fault) && misses_ > 1)) {
+    if (lasts) {
         // If a newer round has come in time, the missed ones were lost.
         const bool arrives_late = highest_ <= judged_ && last_arrival_ &&
                                   *last_arrival_ > missing_since_ &&
@@ -92,11 +90,11 @@ void PathMonitor::try_to_recover(Instant now) {
         clean_since_.reset();
         return;
     }
-    if (misses_ > 0 || TOTEM_MUTANT(faulty_for_good)) {
+    if (misses_ > 0) {
         return;
     }
     clean_since_ = clean_since_.value_or(now);
-    if (now - *clean_since_ >= hold_ || TOTEM_MUTANT(no_hold_down)) {
+    if (now - *clean_since_ >= hold_) {
         fault_ = Fault::kNone;
         clean_since_.reset();
         recovered_at_ = now;
@@ -110,8 +108,7 @@ Rank PathMonitor::rank() const noexcept {
     }
     if (misses_ < 2) {
         const Rank healthy = misses_ == 0 ? Rank::kGood : Rank::kMissedOne;
-        const bool shunned = TOTEM_MUTANT(repaired_path_unused) && recovered_at_;
-        return fault_ == Fault::kNone && !shunned ? healthy : Rank::kFaulty;
+        return fault_ == Fault::kNone ? healthy : Rank::kFaulty;
     }
     if (fault_ == Fault::kNone || fault_ == Fault::kLossy) {
         return Rank::kMissing;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace totem::link {
 
 namespace {
@@ -265,7 +263,7 @@ void Peer::judge(Instant now, std::size_t network) {
 
 std::optional<Instant> Peer::deadline() const {
     std::optional<Instant> next;
-    if (!silent_ || (TOTEM_MUTANT(spins_on_silent_peer) && incarnation_ != 0)) {
+    if (!silent_) {
         next = heard_at_ + settings_->timing.silence;
     }
     if (!open_.empty()) {
@@ -306,7 +304,7 @@ Report Peer::report(std::size_t network) const {
             .interface_up = up,
             .rank = std::max(least, path.unicast.rank()),
             .multicast_rank = std::max(least, path.multicast.rank()),
-            .fault = TOTEM_MUTANT(fault_kept_from_peer) ? Fault::kNone : fault,
+            .fault = fault,
             .loss_percent = unheard ? std::uint8_t{100} : path.unicast.loss_percent(),
             .frame_limit = path.size.limit(),
             .wanted_probe = path.size.wanted(),

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace totem::link {
 
 namespace {
@@ -26,8 +24,7 @@ void Relay::plan(Instant now) {
 void Relay::send(const Datagram& datagram, std::vector<Datagram>& out) {
     const NodeId self = settings_->config.self;
     for (const Route& route : routes_) {
-        if ((datagram.to == kNoNode && !TOTEM_MUTANT(only_unicast_relayed)) ||
-            datagram.to == route.to) {
+        if (datagram.to == kNoNode || datagram.to == route.to) {
             send_envelope({self, self, route.to, kForwardsMax}, route.via,
                           datagram.head_size == 0 ? datagram.body : flatten(*pool_, datagram), out);
         }
@@ -58,7 +55,7 @@ std::optional<Received> Relay::receive(Instant now, const Received& received,
     const bool back = via == envelope->from || via == envelope->origin;
     const auto left = static_cast<std::uint8_t>(envelope->forwards_left - 1);
     const Envelope next{self, envelope->origin, envelope->to, left};
-    const bool detour = via != kNoNode && !back && !TOTEM_MUTANT(one_relay_only);
+    const bool detour = via != kNoNode && !back;
     // A path that has just been repaired still counts as poor, and may be the only one.
     if (!detour || table_->recent(now, *receiver)) {
         send_envelope(next, envelope->to, frame, out);

@@ -4,8 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace totem::link {
 
 namespace {
@@ -94,8 +92,7 @@ std::span<const Datagram> Riders::board(Instant now, std::span<const Datagram> s
         return {};
     }
     drop_arrived(*token, last->to);
-    const bool unheard = outsiders_ && !TOTEM_MUTANT(riding_ring_unheard) &&
-                         (!multicast_at_ || now - *multicast_at_ >= kMulticastEvery);
+    const bool unheard = outsiders_ && (!multicast_at_ || now - *multicast_at_ >= kMulticastEvery);
     const bool alone = token->seq - sent_.seq == frames.size();
     if (!unheard && !alone && board_all(frames, *token)) {
         return frames;

@@ -5,8 +5,6 @@
 #include <limits>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace totem::link {
 
 namespace {
@@ -26,21 +24,10 @@ struct Preference {
         // The beacons may prove a fault before the heartbeats, which alone make the rank.
         const bool faulty = report.fault != Fault::kNone && report.fault != Fault::kNoMulticast;
         return {std::max(report.rank, faulty ? Rank::kFaulty : Rank::kMissedOne),
-                TOTEM_MUTANT(priority_ignored) ? 0 : -int{network.priority}, report.rank};
+                -int{network.priority}, report.rank};
     }
     friend auto operator<=>(const Preference&, const Preference&) = default;
 };
-
-// Only for a planted bug: judges whole networks, not paths.
-NetworkSet alive_for_all(std::span<const Peer> peers, NetworkSet usable) {
-    for (const Peer& peer : peers) {
-        for (std::size_t n = 0; n < usable.size(); ++n) {
-            usable[n] = usable[n] && (usable.count() == 1 || peer.by_pings() ||
-                                      peer.outbound(n).fault != Fault::kDead);
-        }
-    }
-    return usable;
-}
 
 std::size_t limit_of(const Peer& peer, const Report& report) {
     return report.frame_limit != 0 && peer.reachable() ? report.frame_limit : kNoLimit;
@@ -79,12 +66,8 @@ Router::Route Router::route_of(const Peer& peer, bool member) const {
         const Report& report = peer.outbound(n);
         route.best[n] =
             usable_[n] && (route.flood || Preference::of(report, config.networks[n]) == best);
-        if (TOTEM_MUTANT(gives_up_without_path) && member && peer.silent()) {
-            route.best.reset();
-        }
         route.lossy = route.lossy || (route.best[n] && report.loss_percent != 0);
-        const bool by_multicast = !config.multicast || report.multicast_rank <= best.rank ||
-                                  TOTEM_MUTANT(multicast_assumed);
+        const bool by_multicast = !config.multicast || report.multicast_rank <= best.rank;
         const bool no_choice = !config.redundant() && !peer.beacons();
         route.by_group[n] = no_choice || (route.best[n] && !route.flood && by_multicast);
     }
@@ -97,9 +80,6 @@ void Router::plan(std::span<const Peer> peers, std::span<const NodeId> members) 
     usable_.reset();
     for (std::size_t n = 0; n < networks.size(); ++n) {
         usable_[n] = networks[n].up || !any_up;
-    }
-    if (TOTEM_MUTANT(dead_for_one_dead_for_all)) {
-        usable_ = alive_for_all(peers, usable_);
     }
     routes_.clear();
     any_by_pings_ = std::ranges::any_of(peers, &Peer::by_pings);

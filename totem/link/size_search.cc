@@ -2,12 +2,10 @@
 
 #include <algorithm>
 
-#include "totem/core/mutant.h"
-
 namespace totem::link {
 
 void SizeSearch::on_arrived(ProbeSize size) {
-    if (size.full && (proven_ == 0 || !TOTEM_MUTANT(small_mtu_for_good))) {
+    if (size.full) {
         *this = {};
     } else if (size.bytes == wanted_) {
         limit_ = limit_ == 0 ? limit_ : std::max(limit_, size.bytes);

@@ -6,7 +6,6 @@
 
 #include "totem/core/check.h"
 #include "totem/core/codec.h"
-#include "totem/core/mutant.h"
 
 namespace totem::link {
 
@@ -61,8 +60,7 @@ bool TokenCarrier::send(Instant now, const Datagram& datagram, std::vector<Datag
     }
     gate_.on_sent(sent);  // a reload may add a network before the token returns
     relay_->send(loaded, out);
-    if (successor_takes_copies() &&
-        (config.redundant() || !TOTEM_MUTANT(repeats_need_two_networks))) {
+    if (successor_takes_copies()) {
         const bool representative = token->ring.representative == config.self;
         repeater_.on_sent(now, sent, {datagram}, {representative, settings_->timing.contact / 10});
     }
@@ -128,9 +126,7 @@ void TokenCarrier::receive_data(const Received& received, const DataHeader& head
 // Even if every member waits in one rotation, the token stays far from its timeout.
 Duration TokenCarrier::longest_wait() const {
     const Duration timeout = settings_->config.token;
-    return TOTEM_MUTANT(token_waits_too_long)
-               ? timeout / 2
-               : std::min<Duration>(kTokenWaitMin + 2 * skew_, timeout / (8 * members_));
+    return std::min<Duration>(kTokenWaitMin + 2 * skew_, timeout / (8 * members_));
 }
 
 }  // namespace totem::link

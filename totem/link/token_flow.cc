@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace totem::link {
 
 void TokenGate::on_sent(const SentToken& token) {
@@ -30,8 +28,7 @@ std::optional<Received> TokenGate::on_data(const DataHeader& header) {
 std::optional<Received> TokenGate::on_token(const Received& frame, const OrfToken& token,
                                             Instant wait_until) {
     const std::size_t announced = token.seq - sent_.seq;
-    if (!sent_.followed_by(token) || announced > kWindow || announced <= seen_count_ ||
-        TOTEM_MUTANT(token_never_waits)) {
+    if (!sent_.followed_by(token) || announced > kWindow || announced <= seen_count_) {
         return frame;
     }
     if (!held_) {  // else it is a copy of the held one

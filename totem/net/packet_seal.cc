@@ -9,7 +9,6 @@
 
 #include "totem/core/check.h"
 #include "totem/core/copy_bytes.h"
-#include "totem/core/mutant.h"
 
 namespace totem::net {
 
@@ -142,7 +141,7 @@ constexpr std::size_t kAssociatedBytes = kSealHeaderBytes + 5;
     std::span<const std::byte> header, NodeId to, LinkId link) {
     std::array<std::byte, kAssociatedBytes> data{};
     std::ranges::copy(header.first(kSealHeaderBytes), data.begin());
-    put(std::span(data), kSealHeaderBytes, TOTEM_MUTANT(sealed_for_anybody) ? 0U : raw(to));
+    put(std::span(data), kSealHeaderBytes, raw(to));
     put(std::span(data), kSealHeaderBytes + 4, static_cast<std::uint8_t>(link));
     return data;
 }
@@ -334,7 +333,7 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
     }
     const bool proven = peer->proven && peer->salt == header->salt;
     ReplayWindow& window = peer->windows.at(slot(at.link));
-    if (proven && window.taken(header->counter) && !TOTEM_MUTANT(replay_accepted)) {
+    if (proven && window.taken(header->counter)) {
         opened.verdict = Verdict::kReplayed;
         return;
     }

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "totem/api/layout.h"
-#include "totem/core/mutant.h"
 #include "votequorum/api/tracking.h"
 
 namespace votequorum {
@@ -219,7 +218,7 @@ void QuorumDoor::on_lease(Outbox& out) {
 void QuorumDoor::on_quorum(const QuorumView& view, Outbox& out) {
     on_lease(out);
     for (const auto& [connection, client] : clients_) {
-        if (client.tracks && (view.quorate || !TOTEM_MUTANT(quorum_loss_untold))) {
+        if (client.tracks) {
             send_quorum(connection, client, view, out);
         }
     }

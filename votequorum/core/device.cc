@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "totem/core/mutant.h"
 #include "votequorum/core/messages.h"
 
 namespace votequorum {
@@ -60,14 +59,14 @@ void Device::on_rename(std::string_view from, std::string to) {
 // A ring that is overtaken before the device spoke gives it no more time: its last word is about a
 // ring that is gone.
 void Device::await(Instant now) {
-    if (alive_ && !std::exchange(awaited_, !TOTEM_MUTANT(device_not_awaited))) {
+    if (alive_ && !std::exchange(awaited_, true)) {
         deadline_ = now + options_.sync_timeout;
     }
 }
 
 void Device::lose() {
     alive_ = false;
-    votes_ = votes_ && TOTEM_MUTANT(dead_device_votes);
+    votes_ = false;
     awaited_ = false;
     deadline_.reset();
 }

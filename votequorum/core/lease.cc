@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "totem/core/mutant.h"
-
 namespace votequorum {
 
 using totem::Instant;
@@ -59,7 +57,7 @@ bool Lease::holds_at(Instant when, const Ballot& ballot) const {
 }
 
 bool Lease::covers(Instant now, Ballot::Gain gain) const {
-    if (grants_.empty() || now < grants_.front().until || TOTEM_MUTANT(loser_keeps_quorum)) {
+    if (grants_.empty() || now < grants_.front().until) {
         return true;
     }
     Ballot decided = *ballot_;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "totem/core/mutant.h"
-
 namespace votequorum {
 
 namespace {
@@ -28,9 +26,8 @@ bool changes_only_absent_votes(const Ballot& ballot, const Options& next) {
 
 bool keeps_expected_votes(const Ballot& ballot, const Options& next) {
     const Options& before = ballot.options();
-    const bool may_stay_lowered = ballot.self().expected_votes < ballot.all_votes() &&
-                                  keeps_list_and_own_votes(before, next) &&
-                                  !TOTEM_MUTANT(reload_ends_override);
+    const bool may_stay_lowered =
+        ballot.self().expected_votes < ballot.all_votes() && keeps_list_and_own_votes(before, next);
     if (next.expected_votes == before.expected_votes) {
         return ballot.last_man_standing() || may_stay_lowered;
     }

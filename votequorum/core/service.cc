@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 #include "votequorum/core/reload.h"
 
 namespace votequorum {
@@ -216,10 +215,6 @@ void VoteQuorum::on_nodeinfo(NodeId sender, const FrameRef& message, Outbox& out
     }
     if (phase_ == Phase::kSynchronising) {
         records_[sender] = *record;
-        if (TOTEM_MUTANT(quorum_before_sync)) {
-            ballot_.admit(members_, records_);
-            decide(Report::kChanges, out);
-        }
         return;
     }
     ballot_.learn(*record);
@@ -325,9 +320,7 @@ Nodeinfo VoteQuorum::own_record() const {
 bool VoteQuorum::multicast(Function function, std::span<const std::byte> body, Outbox& out) {
     const std::array<std::span<const std::byte>, 1> parts{body};
     const auto number = static_cast<std::uint16_t>(function);
-    const bool ring_bound =
-        (function == Function::kNodeinfo && !TOTEM_MUTANT(record_outlives_ring)) ||
-        (function == Function::kReconfigure && !TOTEM_MUTANT(command_outlives_ring));
+    const bool ring_bound = function == Function::kNodeinfo || function == Function::kReconfigure;
     return ring_bound ? out.multicast_in_ring(id(), number, parts)
                       : out.multicast(id(), number, parts, totem::Guarantee::kAgreed);
 }

@@ -2,7 +2,6 @@
 // say of theirs, and when it is waited for.
 #include <utility>
 
-#include "totem/core/mutant.h"
 #include "votequorum/core/service.h"
 
 namespace votequorum {
@@ -68,9 +67,7 @@ DeviceAnswer VoteQuorum::let_device_win(const std::string& name, bool allow, Out
 
 // What it takes back is gone at once; what it gives counts when the ring has settled.
 void VoteQuorum::heed_device(Outbox& out) {
-    if (!TOTEM_MUTANT(device_vote_kept) || phase_ == Phase::kSettled) {
-        ballot_.set_device(device_.flags());
-    }
+    ballot_.set_device(device_.flags());
     decide(Report::kChanges, out);
     send_due(out);
 }

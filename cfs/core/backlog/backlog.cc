@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -48,7 +47,7 @@ void Backlog::committed(Instant now, Result result) {
     invariants_.committed(result.has_value());
     committing_ = at_limit_ = false;
     paced_until_ = now + kCommitInterval;
-    if ((result || TOTEM_MUTANT(backlog_dropped_on_error)) && !reported_.empty()) {
+    if (result && !reported_.empty()) {
         reported_.pop_front();
         return;
     }
@@ -76,9 +75,7 @@ std::optional<totem::Instant> Backlog::early_at() const {
     if (!open_ || !wait_ || failing_ || at_limit_) {
         return std::nullopt;
     }
-    const Instant oldest = reported_.empty() || TOTEM_MUTANT(backlog_waits_anew)
-                               ? open_->since
-                               : reported_.front().since;
+    const Instant oldest = reported_.empty() ? open_->since : reported_.front().since;
     return std::max(oldest + *wait_, write_again_at_);
 }
 
@@ -144,8 +141,7 @@ std::optional<Backlog::Action> Backlog::decide(Instant now) {
         open_.reset();
         return report;
     }
-    const bool early = TOTEM_MUTANT(backlog_removed_early) && committing_ && reported_.size() == 1;
-    if (has_file_ && (reported_.empty() || early)) {
+    if (has_file_ && reported_.empty()) {
         has_file_ = false;
         compact_at_ = 0;
         return RemoveFile{};

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -43,9 +42,7 @@ void MergedBatch::add(const Batch& next) {
     };
     take(&Batch::limits);
     take(&Batch::floors);
-    if (!TOTEM_MUTANT(backlog_keeps_old_promise) || !rest_.promise) {
-        take(&Batch::promise);
-    }
+    take(&Batch::promise);
     take(&Batch::aside);
 }
 

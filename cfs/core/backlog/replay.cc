@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "cfs/core/tree/stored_state.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -75,8 +74,7 @@ Replay replay_backlog(Store::Loaded stored, Bytes file, std::uint64_t time) {
         return replay;
     }
     StoredState state(replay.content);
-    const auto end = segments->end() - (TOTEM_MUTANT(backlog_end_not_replayed) ? 1 : 0);
-    for (auto each = first; each < end; ++each) {
+    for (auto each = first; each < segments->end(); ++each) {
         for (TreeChange& change : each->batch.changes) {
             change.before = state.find(change.inode);
         }

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "cfs/core/config/config_file.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -28,7 +27,7 @@ void InstallTimer::look(Instant now, const TreeView& tree, NodeId self, bool ren
         changed_in_ = std::min(changed_in_, tree.version());  // another history may be shorter
         return;
     }
-    changed_in_ = TOTEM_MUTANT(file_installed_before_durable) ? 0 : tree.version();
+    changed_in_ = tree.version();
     // The host's file may be that of a discarded history, and would split the ring again.
     if (reload_at_ && content != seen_content_) {
         reload_at_ = now + kStillOldAfter;
@@ -38,7 +37,7 @@ void InstallTimer::look(Instant now, const TreeView& tree, NodeId self, bool ren
     mine_ = entry && !first && entry->writer == self;
     taken_ = false;
     waiting_ = entry && entry->content.size() != 0 ? entry : nullptr;
-    const bool complete = first || renamed || TOTEM_MUTANT(half_written_file_installed);
+    const bool complete = first || renamed;
     copy_at_ = waiting_ ? std::optional(complete ? now : now + kUnchangedFor) : std::nullopt;
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "cfs/core/replica/invariants.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -85,8 +84,7 @@ bool Acceptor::may_join(Epoch& epoch) {
     const bool half_allowed =
         group_->may_act_as_half() && (!proposal.voting.has_device() || exchange_->may_use_device());
     const bool agrees = exchange_->has_own_votes(epoch) && (!proposal.device_half || half_allowed);
-    const bool learns = epoch.is_open() && !TOTEM_MUTANT(no_catch_up_with_other_votes);
-    if (!proposal.voting.listed(self) || (!agrees && !learns)) {
+    if (!proposal.voting.listed(self) || (!agrees && !epoch.is_open())) {
         return false;
     }
     if (proposal.epoch <= storage_->promised()) {
@@ -119,8 +117,7 @@ bool Acceptor::may_join(Epoch& epoch) {
 void Acceptor::join_with_other_state(Epoch& epoch) {
     const HistoryReport own = storage_->report();
     const bool contradicted = exchange_->facts().contradicting.contains(context_->self());
-    const bool behind =
-        !own.branch && (supersedes(parent_of(epoch), own) || TOTEM_MUTANT(promise_above_parent));
+    const bool behind = !own.branch && supersedes(parent_of(epoch), own);
     if (epoch.yields() && !epoch.is_open()) {
         epoch.want_promise();
     } else if (epoch.yields() || (!contradicted && behind) ||
@@ -135,8 +132,7 @@ void Acceptor::join_with_other_state(Epoch& epoch) {
 }
 
 void Acceptor::follow_up(Epoch& epoch) {
-    const bool durable =
-        epoch.promise() == Epoch::PromiseState::kStored || TOTEM_MUTANT(promise_before_stored);
+    const bool durable = epoch.promise() == Epoch::PromiseState::kStored;
     if (durable && !epoch.is_learner() && context_->due(promised_)) {
         const bool newcomer =
             (storage_->record().newcomer && !exchange_->restores_loss(epoch.proposal().parent)) ||

@@ -6,7 +6,6 @@
 #include "cfs/core/replica/invariants.h"
 #include "cfs/core/tree/operation_codec.h"
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -237,13 +236,6 @@ void Callers::send(bool all_read_put) {
     Operate together{(*epoch_)->name(), {}};
     std::size_t bytes = 0;
     for (PendingOperation* const pending : due_to_send()) {
-        if (pending->sent && TOTEM_MUTANT(retry_applied_twice)) {
-            auto operation = decode_operation(pending->operation);
-            operation->id.number = pending->id.number = ++number_;
-            std::vector<std::byte> again;
-            encode(*operation, again);
-            pending->operation = std::move(again);
-        }
         if (bytes != 0 && bytes + pending->operation.size() > kTogetherBytes) {
             context_->send(together);
             together.operations.clear();
@@ -271,7 +263,6 @@ void Callers::submit_bookkeeping() {
     const NodeId self = context_->self();
     const Life life = context_->options().life;
     const bool renew = epoch.renewed() == 0 && !renewal_asked_ &&
-                       !TOTEM_MUTANT(ack_of_earlier_epoch) &&
                        ((epoch.proposer() == self && epoch.proposal().parent.position.epoch != 0) ||
                         std::ranges::any_of(pending_.all(), &PendingOperation::earlier));
     const bool discard =
@@ -301,11 +292,8 @@ bool Callers::is_durable(const PendingOperation& pending) const {
         return pending.turn <= storage_->stored_index();
     }
     const Epoch& epoch = **epoch_;
-    if (TOTEM_MUTANT(ack_on_delivery) || TOTEM_MUTANT(ack_without_majority)) {
-        return TOTEM_MUTANT(ack_on_delivery) || pending.turn <= epoch.stored();
-    }
-    const bool sure = !pending.earlier || TOTEM_MUTANT(ack_of_earlier_epoch) ||
-                      (epoch.renewed() != 0 && epoch.turns().settled(epoch.renewed()));
+    const bool sure =
+        !pending.earlier || (epoch.renewed() != 0 && epoch.turns().settled(epoch.renewed()));
     return sure && epoch.turns().settled(pending.turn);
 }
 
@@ -324,7 +312,7 @@ void Callers::answer_durable() {
 }
 
 void Callers::fail_overdue(Obstacle obstacle) {
-    const bool timed = !context_->options().local && !TOTEM_MUTANT(callers_wait_for_ever);
+    const bool timed = !context_->options().local;
     const auto end = [&](const PendingOperation& pending) {
         return pending.since + hold_->limit();
     };
@@ -343,8 +331,7 @@ void Callers::fail_overdue(Obstacle obstacle) {
 
 // In local mode, what a full disk did not take has not happened.
 void Callers::fail_all(Obstacle obstacle) {
-    const bool undone = (context_->options().local || TOTEM_MUTANT(sent_write_refused)) &&
-                        obstacle == Obstacle::kDiskFull;
+    const bool undone = context_->options().local && obstacle == Obstacle::kDiskFull;
     pending_.take_if(
         [](const PendingOperation&) { return true; },
         [&](const PendingOperation& pending) {

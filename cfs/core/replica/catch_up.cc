@@ -7,7 +7,6 @@
 #include "cfs/core/replica/histories/lost_changes.h"
 #include "cfs/core/replica/histories/relations.h"
 #include "cfs/core/tree/ha_status.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -120,9 +119,6 @@ bool CatchUp::begin_transfer(const Epoch& epoch) {
 Instant CatchUp::donor_deadline(const Epoch& epoch) const {
     constexpr std::uint32_t kDoublingsMax = 2;
     const totem::Duration least = context_->options().donor_wait;
-    if (TOTEM_MUTANT(transfer_ignores_line)) {
-        return donor_heard_ + least;
-    }
     const std::uint32_t doublings =
         epoch.is_open() ? std::min(timeouts_, kDoublingsMax) : kDoublingsMax;
     return donor_heard_ + std::clamp<totem::Duration>(2 * transfer_->last_round_trip(),
@@ -159,9 +155,7 @@ void CatchUp::give_up_donor(const std::string& why) {
     const NodeId donor = transfer_->receiver().donor();
     context_->notify(Notice::Kind::kMemberSilent, donor, 0,
                      "state transfer from it failed: " + why);
-    if (!TOTEM_MUTANT(same_donor_again)) {
-        failed_donors_.insert(donor);
-    }
+    failed_donors_.insert(donor);
     drop_transfer();
     context_->wake_at(context_->now() + context_->options().repeat);
 }

@@ -4,8 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace cfs {
 
 namespace {
@@ -109,8 +107,7 @@ bool EarlierVotes::covers(const EarlierVotes& other) const {
 }
 
 bool EarlierVotes::sufficient(std::span<const NodeId> nodes) const {
-    return TOTEM_MUTANT(earlier_votes_forgotten) ||
-           std::ranges::all_of(entries_,
+    return std::ranges::all_of(entries_,
                                [&](const Entry& each) { return each.voting.sufficient(nodes); });
 }
 

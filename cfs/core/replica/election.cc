@@ -7,7 +7,6 @@
 #include "cfs/core/replica/histories/verdict_invariants.h"
 #include "cfs/core/replica/invariants.h"
 #include "totem/core/hash.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -59,7 +58,7 @@ bool opens(const Propose& proposal, const std::vector<NodeId>& nodes,
     // A node without a vote may have what a newcomer has lost.
     const bool all = std::ranges::all_of(
         voting.voters, [&](const Voter& each) { return among(nodes, each.node); });
-    if (all || voting.lowered() || TOTEM_MUTANT(empty_replica_votes)) {
+    if (all || voting.lowered()) {
         return true;
     }
     // A quorum by all earlier votes has every acknowledged write, so a node being added counts.
@@ -214,8 +213,7 @@ EarlierVotes Election::binding_votes() const {
 }
 
 bool Election::may_open(const std::vector<NodeId>& nodes) const {
-    return (opens(terms_, nodes, newcomers_) && barred_from_half().empty()) ||
-           TOTEM_MUTANT(adoption_without_majority);
+    return opens(terms_, nodes, newcomers_) && barred_from_half().empty();
 }
 
 std::vector<NodeId> Election::barred_from_half() const {

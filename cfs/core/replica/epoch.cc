@@ -5,7 +5,6 @@
 #include "cfs/core/replica/election.h"
 #include "cfs/core/replica/invariants.h"
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -61,7 +60,7 @@ void Epoch::operation_applied(bool fresh) {
 }
 
 void Epoch::state_adopted(std::uint64_t log_index, const Position& position) {
-    applied_ = log_index + (TOTEM_MUTANT(turn_after_transfer_lost) ? 1 : 0);
+    applied_ = log_index;
     renewed_ = position.epoch == number() ? log_index : 0;
     adopted_ = log_index;
     following_ = true;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "totem/core/hash.h"
-#include "totem/core/mutant.h"
 #include "totem/core/votes.h"
 
 namespace cfs::replication {
@@ -75,8 +74,7 @@ void Group::leave() {
 
 void Group::on(const QuorumIs& input) {
     quorum_ = ring_ ? input : QuorumIs{};
-    kept_quorum_ = kept_quorum_ && (quorum_.quorate || quorum_.pending ||
-                                    TOTEM_MUTANT(quorum_loss_forgotten_by_half));
+    kept_quorum_ = kept_quorum_ && (quorum_.quorate || quorum_.pending);
 }
 
 void Group::on(ForeignAre& input) {

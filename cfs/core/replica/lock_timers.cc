@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace cfs {
 
 void LockTimers::look(totem::Instant now, const TreeView& tree) {
@@ -12,8 +10,7 @@ void LockTimers::look(totem::Instant now, const TreeView& tree) {
         const auto before = seen_.find(lock->inode);
         const bool same = before != seen_.end() && before->second.version == lock->version;
         if (lock->is_directory()) {
-            const bool keep = same || (before != seen_.end() && TOTEM_MUTANT(renewed_lock_expires));
-            seen.emplace(lock->inode, Seen{lock->version, keep ? before->second.since : now});
+            seen.emplace(lock->inode, Seen{lock->version, same ? before->second.since : now});
         }
         return true;
     };

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace cfs {
 
 namespace client = totem::client;
@@ -131,7 +129,7 @@ void Member::hear(Instant now, const std::vector<client::News>& news, MemberEffe
             drive(now, MessagesMissed{}, out);
         } else if (const auto* quorum = std::get_if<client::QuorumChanged>(&each)) {
             had_quorum_ = quorum->notification.quorate && !client_.lease_ended();
-            drive(now, TOTEM_MUTANT(quorum_gained_unheard) ? QuorumIs{} : this->quorum(), out);
+            drive(now, this->quorum(), out);
         } else if (const auto* watched = std::get_if<client::WatchedAre>(&each)) {
             drive(now, foreign_of(*watched), out);
         } else if (std::holds_alternative<client::Expelled>(each)) {

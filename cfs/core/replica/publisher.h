@@ -8,7 +8,6 @@
 #include "cfs/core/replica/lock_timers.h"
 #include "cfs/core/replica/replica_changes.h"
 #include "cfs/core/tree/state.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -23,8 +22,7 @@ class Publisher {
     // The state comes from the store. After a full disk it may be older than what readers have
     // seen. They keep their tree until the replica is in sync again.
     void loaded(const State& state, bool again) {
-        held_back_ =
-            again && !context_->options().local && !TOTEM_MUTANT(disk_shown_when_read_again);
+        held_back_ = again && !context_->options().local;
         if (!held_back_) {
             compare_trees(*published_, state.tree(), context_->out().changed);
         }
@@ -36,8 +34,7 @@ class Publisher {
             held_back_ = false;
             compare_trees(*published_, state.tree(), context_->out().changed);
         }
-        const bool late = TOTEM_MUTANT(published_late) && state.position().index % 4 != 0;
-        if (!held_back_ && !late && std::exchange(unpublished_, false)) {
+        if (!held_back_ && std::exchange(unpublished_, false)) {
             published_ = std::make_shared<const TreeView>(state.snapshot());
             add_carried(*published_, context_->out().changed);
             locks_.look(context_->now(), *published_);

@@ -6,7 +6,6 @@
 #include "totem/core/check.h"
 #include "totem/core/hash.h"
 #include "totem/core/invariant_table.h"
-#include "totem/core/mutant.h"
 #include "totem/core/votes.h"
 
 namespace cfs {
@@ -189,8 +188,7 @@ void Turns::look(totem::Instant now, totem::Duration wait, std::vector<LagChange
         if (!standing.lagging && standing.durable < overdue) {
             standing.lagging = true;
             changes.push_back({node, true});
-        } else if (standing.lagging &&
-                   (standing.durable >= durable_ || TOTEM_MUTANT(slow_member_awaited_again))) {
+        } else if (standing.lagging && standing.durable >= durable_) {
             standing.lagging = false;
             changes.push_back({node, false});
         }
@@ -234,8 +232,7 @@ std::vector<NodeId> Turns::lagging() const {
 
 bool Turns::settled(std::uint64_t number) const {
     return number <= durable_ && std::ranges::all_of(members_, [&](const auto& each) {
-               return each.second.lagging || each.second.shown >= number ||
-                      TOTEM_MUTANT(ack_before_shown);
+               return each.second.lagging || each.second.shown >= number;
            });
 }
 

@@ -4,8 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace cfs::replication {
 
 namespace {
@@ -43,8 +41,7 @@ bool is_moving(Obstacle obstacle) {
 Obstacle StatusTracker::obstacle(Obstacle own) {
     const Obstacle present =
         own != Obstacle::kNone || context_->options().local ? own : group_obstacle();
-    const bool brief = present == Obstacle::kBehind && catches_up_in_exchange() &&
-                       !TOTEM_MUTANT(catching_up_refuses_callers);
+    const bool brief = present == Obstacle::kBehind && catches_up_in_exchange();
     if (present != Obstacle::kExchange && !brief) {
         exchanging_since_.reset();
         was_writable_ = present == Obstacle::kNone;

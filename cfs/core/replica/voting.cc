@@ -4,7 +4,6 @@
 #include <numeric>
 
 #include "totem/client/cluster_watch.h"
-#include "totem/core/mutant.h"
 #include "totem/core/votes.h"
 
 namespace cfs {
@@ -19,10 +18,6 @@ bool Voting::listed(NodeId node) const noexcept {
 }
 
 bool Voting::sufficient(std::span<const NodeId> nodes) const {
-    // As if the ring's quorum were that of the replicas.
-    if (TOTEM_MUTANT(ring_members_count)) {
-        return !nodes.empty();
-    }
     // This runs for each member's report of each write, so it must not be quadratic.
     if (!std::ranges::is_sorted(nodes)) {
         std::vector<NodeId> sorted(nodes.begin(), nodes.end());

@@ -5,7 +5,6 @@
 #include <iterator>
 
 #include "cfs/core/status/utf8.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -67,7 +66,7 @@ std::string log_line(const LogEntry& entry) {
 
 void ClusterLog::add(LogEntry entry, std::uint64_t wall_microseconds) {
     const std::uint64_t newest = entries_.empty() ? 0 : entries_.rbegin()->first.stamp;
-    entry.stamp = std::max(wall_microseconds, TOTEM_MUTANT(log_ordered_by_clock) ? 0 : newest + 1);
+    entry.stamp = std::max(wall_microseconds, newest + 1);
     entry.time = wall_microseconds / 1'000'000;
     entry.uid = ++last_uid_;
     for (std::string* name : {&entry.node, &entry.user, &entry.tag}) {

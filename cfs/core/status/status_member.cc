@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "cfs/core/status/status_message.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -90,8 +89,6 @@ void StatusMember::on_membership(const client::Membership& change) {
     for (const NodeId node : others_) {
         if (!stayed.contains(node)) {
             joined_.insert(node);
-        }
-        if (!stayed.contains(node) && !TOTEM_MUTANT(status_joiner_does_not_ask)) {
             to_ask_.insert(node);
         }
     }

@@ -1,7 +1,5 @@
 #include "cfs/core/status/status_values.h"
 
-#include "totem/core/mutant.h"
-
 namespace cfs {
 
 std::string_view NodeValues::get(std::string_view key) const {
@@ -61,8 +59,7 @@ Errno StatusValues::set(const std::string& key, std::string_view data) {
     } else {
         resends_removals_ = false;
     }
-    if ((tombstones_.contains(key) || sent_.contains(key)) &&
-        !TOTEM_MUTANT(status_removal_unsent)) {
+    if (tombstones_.contains(key) || sent_.contains(key)) {
         removed_.add(key);
     }
     return Errno::kOk;
@@ -81,11 +78,8 @@ std::optional<ValueUpdate> StatusValues::take_unsent() {
 }
 
 void StatusValues::resend_all() {
-    const bool forgets = TOTEM_MUTANT(status_outlives_node);
     for (const std::string& key : tombstones_) {
-        if (!forgets) {
-            removed_.add(key);
-        }
+        removed_.add(key);
     }
     for (const auto& [key, value] : own_.table()) {
         if (!value.data.empty()) {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "totem/core/mutant.h"
-
 namespace cfs {
 
 static_assert(TransferWindow::kMost <= kQuestionsUnderWay * kTransferDataMax);
@@ -20,8 +18,7 @@ TransferPacer::Messages TransferPacer::ask(totem::Instant now) {
     const bool small =
         in_pieces_ && last_round_trip_ >= kLongLine && fetched_bytes() < 2 * TransferWindow::kFirst;
     const std::size_t in_window = (window_.bytes() + kTransferDataMax - 1) / kTransferDataMax;
-    const std::size_t places =
-        TOTEM_MUTANT(transfer_ignores_line) ? kQuestionsUnderWay : in_window + (small ? 1 : 0);
+    const std::size_t places = in_window + (small ? 1 : 0);
     Messages fresh;
     receiver_.ask(fresh, places);
     for (std::vector<std::byte>& bytes : fresh) {
@@ -40,7 +37,7 @@ TransferPacer::Messages TransferPacer::ask(totem::Instant now) {
 
 std::vector<std::byte> TransferPacer::message_for(std::uint32_t number,
                                                   const Request& request) const {
-    if (!in_pieces_ || TOTEM_MUTANT(transfer_ignores_line)) {
+    if (!in_pieces_) {
         return request.bytes;
     }
     return encode(PieceAsked{.head = {receiver_.id(), receiver_.donor(), number},
@@ -52,7 +49,7 @@ std::vector<std::byte> TransferPacer::message_for(std::uint32_t number,
 TransferPacer::Messages TransferPacer::ask_again() const {
     Messages messages;
     for (const auto& [number, request] : requests_) {
-        if (number == 1 || TOTEM_MUTANT(transfer_ignores_line)) {
+        if (number == 1) {
             messages.push_back(request.bytes);
         }
     }

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -149,9 +148,6 @@ Image TransferReceiver::image() const {
     Image image;
     image.entries = entries_.entries();
     image.gone = comparison_.gone();
-    if (TOTEM_MUTANT(old_files_kept_in_transfer)) {
-        image.gone.clear();
-    }
     image.limits = limits_;
     rest_.put_into(image);
     return image;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "totem/core/mutant.h"
-
 namespace cfs {
 
 TransferReplies::Reply TransferReplies::answer(Bytes request) {
@@ -26,7 +24,7 @@ TransferReplies::Reply TransferReplies::answer(Bytes request) {
 }
 
 TransferReplies::Reply TransferReplies::answer_once(const TransferHead& head, Bytes question) {
-    if (head.question <= last_question_ && !TOTEM_MUTANT(transfer_ignores_line)) {
+    if (head.question <= last_question_) {
         return std::vector<std::byte>{};
     }
     last_question_ = head.question;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -36,12 +35,8 @@ class OpenBlock {
         const auto number = static_cast<std::size_t>(offset / kBlockBytes);
         const auto within = static_cast<std::size_t>(offset % kBlockBytes);
         if (!open_ || number != number_) {
-            const bool continues = open_;
             close();
             open(number);
-            if (continues && TOTEM_MUTANT(second_block_not_read)) {
-                bytes_.clear();
-            }
         }
         if (bytes_.size() < within + data.size()) {
             bytes_.resize(within + data.size());
@@ -145,7 +140,7 @@ Content Content::resized(std::uint64_t size) const {
     if (blocks.size() > whole) {
         const BlockRef cut = blocks[whole];
         blocks.resize(whole + 1);
-        if (cut && cut->bytes.size() > rest && (whole == 0 || !TOTEM_MUTANT(truncate_keeps_tail))) {
+        if (cut && cut->bytes.size() > rest) {
             const auto end = cut->bytes.begin() + static_cast<std::ptrdiff_t>(rest);
             blocks[whole] = make_block(std::vector<std::byte>(cut->bytes.begin(), end));
         }

@@ -7,7 +7,6 @@
 
 #include "cfs/core/tree/operation_codec.h"
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -91,9 +90,7 @@ Applied State::apply(std::uint64_t epoch, const Operation& operation) {
 }
 
 Outcome State::perform(const Operation& operation) {
-    // With the planted bug an entry has the time of who applies it, and its own store is the clock.
-    const std::uint64_t time = TOTEM_MUTANT(dated_by_each_replica) ? stored_ : operation.time;
-    const Author author{operation.id.node, time, inode_for(operation.id)};
+    const Author author{operation.id.node, operation.time, inode_for(operation.id)};
     return std::visit(
         [&](const auto& change) -> Outcome {
             using Kind = std::decay_t<decltype(change)>;
@@ -204,7 +201,7 @@ totem::Result<State, ImageError> State::adopt(const Image& image) {
     next.limits_digest_ = digest_of(image.limits);
     next.adopted_ = true;
     const Digest said = image.records.empty() ? State{}.digest() : image.records.back().state;
-    if (next.digest() != said && !TOTEM_MUTANT(old_files_kept_in_transfer)) {
+    if (next.digest() != said) {
         return totem::Unexpected{ImageError{ImageProblem::kDigest}};
     }
     return next;

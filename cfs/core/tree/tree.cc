@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "totem/core/check.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -181,7 +180,7 @@ std::optional<std::uint32_t> Tree::guest_of(const Entry& entry) const {
 // now does not count, nor does `source`, which would be moved there.
 bool Tree::guest_taken(Inode parent, std::string_view name, const Entry* source) const {
     const auto id = guest_id(name);
-    if (!id || !in_guest_place(parent) || TOTEM_MUTANT(guest_in_two_places)) {
+    if (!id || !in_guest_place(parent)) {
         return false;
     }
     const auto taken = guests_.find(*id);

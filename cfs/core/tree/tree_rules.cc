@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "cfs/core/tree/tree.h"
-#include "totem/core/mutant.h"
 
 namespace cfs {
 
@@ -86,15 +85,14 @@ Errno Tree::check_directory(Inode inode) const {
 // Limits refuse growth only: when one was lowered, what is there may be kept and made smaller.
 Errno Tree::check_growth(const EntryRef& file, std::uint64_t size) const {
     const std::uint64_t before = file->content.size();
-    if (size <= before &&
-        (size <= view_.limits().file_bytes_max || !TOTEM_MUTANT(limit_refuses_shrinking))) {
+    if (size <= before) {
         return Errno::kOk;
     }
     if (size > view_.limits().file_bytes_max) {
         return Errno::kFileTooBig;
     }
     const bool fits = view_.summary().bytes + (size - before) <= view_.limits().total_bytes_max;
-    return fits || TOTEM_MUTANT(total_size_ignored) ? Errno::kOk : Errno::kNoSpace;
+    return fits ? Errno::kOk : Errno::kNoSpace;
 }
 
 bool Tree::is_lock_root(Inode inode) const {
@@ -140,8 +138,7 @@ Outcome Tree::make(Inode parent, std::string_view name, FileType type, Author au
         return refuse(error);
     }
     const Stamp stamp = advance(author);
-    const Inode inode =
-        TOTEM_MUTANT(inode_number_reused) ? Inode{stamp.version} : unused_inode(author.new_inode);
+    const Inode inode = unused_inode(author.new_inode);
     Entry entry{.inode = inode, .parent = parent, .type = type, .name = std::string(name)};
     put(nullptr, stamped(std::move(entry), stamp));
     touch(parent, stamp);
@@ -149,7 +146,7 @@ Outcome Tree::make(Inode parent, std::string_view name, FileType type, Author au
 }
 
 Outcome Tree::apply(const Create& change, Author author) {
-    if (!change.exclusive || TOTEM_MUTANT(exclusive_create_shared)) {
+    if (!change.exclusive) {
         const EntryRef there = view_.child(change.parent, change.name);
         if (there && !there->is_directory()) {
             return {Errno::kOk, there->inode, view_.version()};
@@ -203,7 +200,7 @@ Outcome Tree::apply(const RemoveDirectory& change, Author author) {
         return refuse(Errno::kNotDirectory);
     }
     // A lock is released by who holds it; anybody else waits until it expires.
-    if (is_lock(*entry) && entry->writer != author.node && !TOTEM_MUTANT(lock_released_by_anyone)) {
+    if (is_lock(*entry) && entry->writer != author.node) {
         return refuse(Errno::kAccess);
     }
     if (view_.has_children(entry->inode)) {
@@ -259,9 +256,7 @@ void Tree::move_guests(const Move& change, const Entry& directory) {
     for (const auto& guest : guests_within(view_, directory, from)) {
         guests_.erase(guest.first);
     }
-    if (!TOTEM_MUTANT(moved_guests_not_indexed)) {
-        guests_.merge(guests_within(view_, directory, to));
-    }
+    guests_.merge(guests_within(view_, directory, to));
 }
 
 Outcome Tree::apply(const Rename& change, Author author) {
@@ -295,7 +290,7 @@ Outcome Tree::move(const Move& change, bool posix, Author author) {
         return refuse(name);
     }
     const EntryRef target = view_.child(change.new_parent, change.new_name);
-    if (change.exclusive && target && !(posix && TOTEM_MUTANT(move_replaces_anyway))) {
+    if (change.exclusive && target) {
         return refuse(Errno::kExists);
     }
     if (const Errno error = check_move(change, source, target, posix); error != Errno::kOk) {
@@ -312,12 +307,8 @@ Outcome Tree::move(const Move& change, bool posix, Author author) {
         move_guests(change, *source);
     }
     Entry moved = *source;
-    if (target && TOTEM_MUTANT(rename_keeps_target)) {
-        moved.content = target->content;
-    }
     moved.parent = change.new_parent;
     moved.name = change.new_name;
-    moved.owner_only = moved.owner_only && !TOTEM_MUTANT(rename_drops_owner_only);
     const std::uint64_t mtime = posix ? source->mtime : author.time;
     put(source, stamped(std::move(moved), {stamp.version, {author.node, mtime}}));
     touch(change.parent, stamp);
@@ -352,7 +343,7 @@ Outcome Tree::write_parts(Inode inode, const std::vector<Ranges>& parts, Author 
     }
     Content content = file->content;
     for (const Ranges& ranges : parts) {
-        content = TOTEM_MUTANT(write_dropped) ? content : content.written(ranges);
+        content = content.written(ranges);
     }
     return change_content(file, std::move(content), author);
 }
@@ -380,8 +371,7 @@ Outcome Tree::apply(const Truncate& change, Author author) {
     if (const Errno error = check_growth(file, change.size); error != Errno::kOk) {
         return refuse(error);
     }
-    const std::uint64_t size = TOTEM_MUTANT(truncate_misses) ? change.size / 2 : change.size;
-    return change_content(file, file->content.resized(size), author);
+    return change_content(file, file->content.resized(change.size), author);
 }
 
 // In the order of the three calls. The temporary file's name is not known here, and is not checked.

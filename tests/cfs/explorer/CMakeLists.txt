@@ -4,9 +4,8 @@ target_link_libraries(cfs_explorer PRIVATE quorate_options)
 target_compile_options(cfs_explorer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
 quorate_test(cfs_explorer_test explorer_test.cc DEPENDS cfs_explorer cfs_core sim_oracle)
 # stdc++ as for cfs_replica_mutants_test.
-quorate_test(cfs_explorer_mutants_test mutants_test.cc
+quorate_test(cfs_explorer_mutants_test ON_REQUEST mutants_test.cc
     DEPENDS cfs_explorer cfs_replica_with_mutants stdc++ cfs_core sim_oracle)
-target_compile_definitions(cfs_explorer_mutants_test PRIVATE QUORATE_MUTANTS)
 if(QUORATE_SANITIZE)
     # The search is many times slower there.
     set_tests_properties(cfs_explorer_test PROPERTIES ENVIRONMENT EXPLORER_MOVES=2)

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/cfs/explorer/search.h"
-#include "totem/core/mutant.h"
+#include "tests/mutants/mutant.h"
 
 namespace cfs::explorer {
 namespace {

@@ -9,7 +9,6 @@
 #include "cfs/core/replica/histories/relations.h"
 #include "cfs/core/replica/saved_reason.h"
 #include "cfs/core/tree/ha_status.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -175,8 +174,7 @@ Aside lost_without_overlap(const ReportedState& own, const ReportedState& kept,
     std::uint64_t common = comparable ? last_traced(history, kept.state->history(), version) : 0;
     if (loses_writes) {
         common = std::min(common, fork_of(own.report.lineage, kept.report.lineage).index);
-    } else if (common >= own.report.lineage.last_write().position.index ||
-               TOTEM_MUTANT(positions_trusted)) {
+    } else if (common >= own.report.lineage.last_write().position.index) {
         return {};
     }
     Aside aside = make_aside(tree, history, changes, common, version);
@@ -205,8 +203,7 @@ std::optional<Aside> lost_changes(const ReportedState& own, const ReportedState&
                    (has_files(aside) ||
                     kept.state->history().known(record.id) != History::Known::kRepeated);
         };
-        const bool lost = std::ranges::count_if(aside.tail, is_lost) >
-                          (TOTEM_MUTANT(lone_lost_write_unsaved) ? 1 : 0);
+        const bool lost = std::ranges::any_of(aside.tail, is_lost);
         return lost ? std::optional(std::move(aside)) : std::nullopt;
     }
     if (!own.report.lineage.last_write().exists()) {

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "totem/core/mutant.h"
-
 namespace cfs::replication {
 
 namespace {
@@ -32,7 +30,7 @@ bool related(const HistoryReport& a, const HistoryReport& b) {
     const auto known = [](const HistoryReport& report) {
         return has_operations(report) && report.origin != EpochName{};
     };
-    return !known(a) || !known(b) || a.origin == b.origin || TOTEM_MUTANT(origins_ignored);
+    return !known(a) || !known(b) || a.origin == b.origin;
 }
 
 bool contains(const HistoryReport& history, const HistoryReport& other, Doubt doubt) {
@@ -40,8 +38,7 @@ bool contains(const HistoryReport& history, const HistoryReport& other, Doubt do
 }
 
 bool provably_lacks(const HistoryReport& history, const HistoryReport& other, Doubt doubt) {
-    return (history.version && *history.version < other.lineage.confirmed &&
-            !TOTEM_MUTANT(rolled_back_disk_believed)) ||
+    return (history.version && *history.version < other.lineage.confirmed) ||
            (doubt != Doubt::kNothing && forked_earlier(other.lineage, history.lineage)) ||
            (doubt == Doubt::kPositions && forked_earlier(history.lineage, other.lineage));
 }
@@ -53,9 +50,6 @@ bool was_rolled_back(const HistoryReport& history, const HistoryReport& other) {
 // An override raises its epoch's number without asking a quorum, so the number alone proves
 // nothing.
 bool ranks_above(const HistoryReport& a, const HistoryReport& b) {
-    if (TOTEM_MUTANT(longest_index_wins)) {
-        return a.last.position.index > b.last.position.index;
-    }
     const auto [of_a, of_b] = shared_succession(a.lineage, b.lineage);
     return std::pair(of_a.last.epoch, a.last.position) >
            std::pair(of_b.last.epoch, b.last.position);

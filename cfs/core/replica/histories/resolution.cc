@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "cfs/core/replica/histories/older_verdict.h"
-#include "totem/core/mutant.h"
 
 namespace cfs::replication {
 
@@ -195,8 +194,7 @@ Ruling by_administrator(const Meeting& meeting) {
 // The only side that serves the run which all others have left. Its guests still run by its files,
 // so it comes before the version, which a lone node can raise just by writing more.
 Ruling by_service(const Meeting& meeting) {
-    if (!can_weigh(meeting) || meeting.given.format == Format::k7 || meeting.given.two_node ||
-        TOTEM_MUTANT(version_beats_service)) {
+    if (!can_weigh(meeting) || meeting.given.format == Format::k7 || meeting.given.two_node) {
         return {};
     }
     const std::vector<Contender>& sides = meeting.checked.contenders;
@@ -236,9 +234,7 @@ Ruling by_version(const Meeting& meeting) {
     const Contender& newest = *std::ranges::max_element(sides, {}, [&](const Contender& side) {
         const bool breaks_tie = given.format == Format::k7 &&
                                 std::ranges::count(side.nodes, given.voting.tie_break) != 0;
-        TreeAge age = given.claims.at(side.holder).age;
-        age.version = TOTEM_MUTANT(latest_change_wins) ? 0 : age.version;
-        return std::pair(age, breaks_tie);
+        return std::pair(given.claims.at(side.holder).age, breaks_tie);
     });
     // Between two overrides by hand, an administrator is there to choose. Where sides part by
     // themselves, a conflict would keep all nodes read-only until HA resets them.
@@ -284,29 +280,11 @@ Resolution choose(const Meeting& meeting) {
     return {totem::kNoNode, meeting.sides.listed, kUndecided};
 }
 
-// For the planted bugs that let positions decide where writes should.
-std::optional<NodeId> planted_winner(const Reports& reports) {
-    const auto latest = std::ranges::max_element(reports, {}, [](const auto& each) {
-        const Position& last = each.second.last.position;
-        return TOTEM_MUTANT(longest_index_wins) ? Position{0, last.index} : last;
-    });
-    const HistoryReport& report = latest->second;
-    const bool regular = report.lineage.regular_epoch() == report.last.position.epoch;
-    if (TOTEM_MUTANT(longest_index_wins) || TOTEM_MUTANT(origins_ignored) ||
-        (regular ? TOTEM_MUTANT(idle_majority_wins) : TOTEM_MUTANT(override_epoch_wins))) {
-        return latest->first;
-    }
-    return std::nullopt;
-}
-
 }  // namespace
 
 Resolution resolve(const Reports& reports, const Circumstances& given) {
     if (reports.empty()) {
         return {};
-    }
-    if (const auto winner = planted_winner(reports); winner && !given.contradiction) {
-        return {*winner};
     }
     const Meeting meeting = cluster_meeting(reports, given);
     Resolution resolution = choose(meeting);
