@@ -6,6 +6,7 @@
 
 #include "reconfig/rejoin/assessment.h"
 #include "reconfig/rejoin/confirmation.h"
+#include "reconfig/rejoin/relation.h"
 
 namespace reconfig::rejoin {
 
@@ -27,6 +28,27 @@ const Peer* donor_of(const std::optional<Notice>& newer, const Peers& listed,
     const auto other = unlisted.find(newer->node);
     const bool is_other = other != unlisted.end() && other->second.endpoint == newer->endpoint;
     return is_other ? &other->second : &listed.at(newer->node);
+}
+
+// Whether another quorate ring has forced other votes, which some of its members have yet to load.
+// This node may join such a ring, so it does not wait for it. But it must gain no quorum beside it.
+bool hears_votes_being_forced(Instant now, const Standing& own, const Peers& peers) {
+    const auto has_our_votes = [&](NodeId node) {
+        const auto found = peers.find(node);
+        return found != peers.end() && found->second.standing &&
+               found->second.standing->votes_digest == own.votes_digest;
+    };
+    const auto forces = [&](const Peers::value_type& entry) {
+        const Peer& peer = entry.second;
+        if (peer.membership || !peer.fresh(now) || !peer.standing) {
+            return false;
+        }
+        const Standing& theirs = *peer.standing;
+        return theirs.quorum != Quorum::kNone && other_votes(own, theirs) &&
+               relate(own, theirs) == Relation::kLaterForced && !own.outvotes(theirs.members) &&
+               std::ranges::any_of(theirs.members, has_our_votes);
+    };
+    return std::ranges::any_of(peers, forces) && !is_run_with(Quorum::kMajority, own, peers, now);
 }
 
 }  // namespace
@@ -316,9 +338,10 @@ void Reconciler::decide_quorum(Instant now, Effects& out) {
     };
     const bool joins = booted_keeper && std::ranges::any_of(peers_, is_coming);
     const bool listens = (!started_ || joins) && listen_until_ > now;
-    auto former = (closed_ || listens) && standing().quorum == Quorum::kNone
-                      ? votequorum::FormerVotes::Table{}
-                      : rejoin::former_votes({setup_, standing(), origin().confirmed}, peers_);
+    const bool held = standing().quorum == Quorum::kNone &&
+                      (closed_ || listens || hears_votes_being_forced(now, standing(), peers_));
+    auto former = held ? votequorum::FormerVotes::Table{}
+                       : rejoin::former_votes({setup_, standing(), origin().confirmed}, peers_);
     out.former_votes_changed = former != former_votes_;
     former_votes_ = std::move(former);
 }

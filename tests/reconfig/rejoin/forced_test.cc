@@ -67,6 +67,31 @@ TEST_F(Forced, AFormerMajorityWaitsAsLongAsItHearsThatRing) {
     EXPECT_TRUE(merge(1, 2));
 }
 
+TEST_F(Forced, AFormerMajorityGainsNoQuorumBesideARingThatIsLoadingTheFile) {
+    rejoin::Setup heavy = file(2);
+    heavy.nodes.back().votes = 3;
+    load({1, 2, 3}, heavy);
+    run(1s);
+    ring({3}, Quorum::kMajority);
+    ring({1, 2}, Quorum::kOverride);
+    run(1s);
+    hosts[3].core.reset();
+    hosts[1].installs = false;
+    load({2}, file(3));
+    run(5s);
+    start(3, heavy);
+    run(5s);
+    EXPECT_EQ(core(3).former_votes(), votequorum::FormerVotes::Table{});
+    EXPECT_TRUE(merge(3, 2));
+    cut = 3;
+    run(5s);
+    EXPECT_FALSE(core(3).former_votes());
+    cut = 0;
+    ring({1, 2, 3}, Quorum::kNone);
+    run(5s);
+    EXPECT_FALSE(core(3).former_votes());
+}
+
 TEST_F(Forced, ARemovalEndsWithTheContact) {
     only_3_survives();
     load({3}, file(2, {3}));
