@@ -83,8 +83,13 @@ bool is_confirmed(const Candidate& file, const RingState& ring, const Peers& pee
     }
     const std::optional<NodeId> decider = file.setup.tie_breaker.among(voters);
     const totem::Votes share = share_of(holders.nodes, previous);
-    const totem::Votes with_device{share.held + (ring.device_votes ? previous.device_votes : 0),
-                                   share.total};
+    // If removing the device has cost the ring its majority, the device had voted for these
+    // members. Its daemon may be gone by the time that they have synced the file.
+    const bool had_device = file.setup.device_votes < previous.device_votes &&
+                            ring.quorum != Quorum::kMajority &&
+                            holders.nodes.size() == ring.members.size();
+    const totem::Votes with_device{
+        share.held + (ring.device_votes || had_device ? previous.device_votes : 0), share.total};
     return is_majority(share) ||
            (file.loaded_in_majority && with_device.is_majority(totem::Tie::kWins) &&
             (!decider || std::ranges::count(holders.nodes, *decider) != 0));

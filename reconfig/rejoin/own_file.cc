@@ -162,10 +162,16 @@ void OwnFile::notice_takeover(Instant now, const Peers& peers) {
 void OwnFile::follow_members(const Setup& setup, const RingState& ring) {
     const bool majority = ring.quorum == Quorum::kMajority;
     own_.quorum = ring.quorum;
-    loaded_in_majority_ = loaded_in_majority_ && majority;
     had_majority_ = had_majority_ || majority;
-    own_.members = listed_if(
+    std::vector<NodeId> members = listed_if(
         own_, [&](NodeId node) { return node == setup.self || ring.find(node) != nullptr; });
+    // A file that removes the device takes its votes from the ring before it is synced. The same
+    // members are still the majority that has made this change.
+    const bool gave_up_device = origin_.confirmed && members == own_.members &&
+                                running_.votes == origin_.confirmed->votes &&
+                                running_.device_votes < origin_.confirmed->device_votes;
+    loaded_in_majority_ = loaded_in_majority_ && (majority || gave_up_device);
+    own_.members = std::move(members);
     origin_.seen = listed_if(own_, [&](NodeId node) {
         return own_.has_member(node) || (!majority && is_among(origin_.seen, node));
     });

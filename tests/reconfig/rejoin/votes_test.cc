@@ -134,5 +134,55 @@ TEST(QuorumOfARing, IsNoOverrideWhileOtherMembersReloadFirst) {
     EXPECT_EQ(quorum_of({true, true, false, 3, 5, 4, 2}), Quorum::kOverride);
 }
 
+class PairWithDevice : public Rejoin {
+  public:
+    PairWithDevice() {
+        with_device.device_votes = 1;
+        hosts[3].core.reset();
+        ring({1, 2}, Quorum::kMajority);
+        load({1, 2}, with_device);
+        run(1s);
+    }
+    // Node 1 is alone and without quorum before it has synced the file.
+    void remove_device() {
+        rejoin::Setup unsynced = file(3, {1, 2});
+        unsynced.synced_version = 2;
+        load({1}, unsynced);
+        hosts[2].core.reset();
+        ring({1}, Quorum::kNone);
+        run(1s);
+        EXPECT_TRUE(core(1).standing().is_draft());
+        load({1}, file(3, {1, 2}));
+        run(1s);
+    }
+
+    rejoin::Setup with_device = file(2, {1, 2});
+};
+
+TEST_F(PairWithDevice, TheSurvivorConfirmsItsRemoval) {
+    hosts[2].core.reset();
+    ring({1}, Quorum::kMajority);
+    run(1s);
+    remove_device();
+    start(1, file(3, {1, 2}));
+    start(2, with_device);
+    run(5s);
+    EXPECT_EQ(version(2), 3U);
+    EXPECT_TRUE(merge(1, 2));
+}
+
+TEST_F(PairWithDevice, ANodeWithoutItsVoteConfirmsNoRemoval) {
+    ring({1}, Quorum::kNone);
+    ring({2}, Quorum::kMajority);
+    run(1s);
+    remove_device();
+    EXPECT_TRUE(core(1).standing().is_draft());
+}
+
+TEST_F(PairWithDevice, ANodeThatLosesTheOtherMeanwhileConfirmsNoRemoval) {
+    remove_device();
+    EXPECT_TRUE(core(1).standing().is_draft());
+}
+
 }  // namespace
 }  // namespace reconfig::rejoin::testing
