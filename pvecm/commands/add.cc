@@ -97,10 +97,11 @@ std::vector<Parameter> options_of_new_node(std::vector<Parameter> own) {
          {"link0", "link1", "link2", "link3", "link4", "link5", "link6", "link7"}) {
         own.push_back({link, Format::kLink, "Address of the new node on that network."});
     }
-    own.push_back({"nodeid", Format::kInteger, "Its id; the lowest free one when not given.", 1});
+    own.push_back(
+        {"nodeid", Format::kInteger, "The new node's id. The default is the lowest free one.", 1});
     own.push_back({"ring0_addr", Format::kAddress, "The same as link0."});
     own.push_back({"ring1_addr", Format::kAddress, "The same as link1."});
-    own.push_back({"votes", Format::kInteger, "Its votes; 1 when not given."});
+    own.push_back({"votes", Format::kInteger, "The new node's votes. The default is 1."});
     std::ranges::sort(own, {}, &Parameter::name);
     return own;
 }
@@ -114,8 +115,10 @@ Command add_command() {
         {.arguments = {{"hostname", Format::kAddress, "A node of the cluster, for ssh."}},
          .options = options_of_new_node(
              {{"fingerprint", Format::kText,
-               "Of the host key (SHA256:...), or on Proxmox VE of the certificate."},
-              {"force", Format::kFlag, "Join despite failed checks, or as a listed node."},
+               "The fingerprint of the cluster node's ssh host key (SHA256:...), or on Proxmox VE "
+               "that of its certificate."},
+              {"force", Format::kFlag,
+               "Join even if checks fail, or if the cluster already lists this node."},
               {"json", Format::kFlag, "Print the result as JSON, and the steps on stderr."},
               {"keep-guests", Format::kFlag,
                "Take this node's guests along, with their firewall rules and storages. For "
@@ -126,14 +129,16 @@ Command add_command() {
 }
 
 Command addnode_command() {
-    return {"addnode",
-            "Only enter a node in the node list. To join one, run pvecm add on it.",
-            {.arguments = {{"node", Format::kNodeName, "The name of the new node."}},
-             .options = options_of_new_node(
-                 {{"apiversion", Format::kInteger, "Ignored."},
-                  {"force", Format::kFlag, "Accept a node that is listed with the same values."},
-                  {"new_node_ip", Format::kAddress, "Its address, if no link is given."}})},
-            run_addnode};
+    return {
+        "addnode",
+        "Only enter a node in the node list. To join one, run pvecm add on it.",
+        {.arguments = {{"node", Format::kNodeName, "The name of the new node."}},
+         .options = options_of_new_node(
+             {{"apiversion", Format::kInteger, "Ignored."},
+              {"force", Format::kFlag,
+               "Succeed even if the node is already listed with the same values."},
+              {"new_node_ip", Format::kAddress, "The new node's address, if no link is given."}})},
+        run_addnode};
 }
 
 }  // namespace pvecm

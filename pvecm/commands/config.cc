@@ -195,7 +195,8 @@ Command config_apply_command() {
                      {"offline", Format::kFlag,
                       "Install it over ssh and restart the daemons on all nodes. Needs no quorum."},
                      {"yes", Format::kFlag,
-                      "With -offline: the nodes that the file leaves out are off for good."}}},
+                      "With -offline, confirm that any node which the new file no longer lists is "
+                      "switched off for good."}}},
         run_config_apply};
 }
 

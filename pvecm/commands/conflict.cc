@@ -465,11 +465,13 @@ int restore(Run& run) {
 }
 
 std::vector<Command> table() {
-    const Parameter all{"all", Format::kFlag, "Repeat the changes of all sets, and dismiss those."};
+    const Parameter all{"all", Format::kFlag,
+                        "Restore all sets of saved changes, and dismiss each fully restored set."};
     const Parameter json{"json", Format::kFlag, "Print JSON."};
     const Parameter set{"set", Format::kText, "Only this set of saved changes."};
-    const Parameter force{"force", Format::kFlag,
-                          "Also replace files that differ, and repeat removals."};
+    const Parameter force{
+        "force", Format::kFlag,
+        "Also replace files that differ, and delete those that the saved changes had deleted."};
     const Parameter to{"to", Format::kText, "Copy the files into this new directory instead."};
     const Parameter yes{"yes", Format::kFlag, "Do not ask about changes that were not restored."};
     return {{"conflict show",

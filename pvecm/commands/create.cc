@@ -208,7 +208,8 @@ int run_create(Context& context, const Values& values) {
 
 Command create_command() {
     constexpr const char* kLink =
-        "This node on that network: ADDRESS[,priority=N]. A lower N is a backup.";
+        "This node's address on that network, as ADDRESS[,priority=N]. A network with a lower "
+        "priority is a backup.";
     constexpr const char* kSubnet = "Subnet of that network; the node's address when not given.";
     return {
         "create",
@@ -236,7 +237,7 @@ Command create_command() {
                      {"token-coefficient", Format::kInteger,
                       "Milliseconds of token timeout for each node after the second."},
                      {"transport", Format::kWord,
-                      "udp for multicast, or knet; udpu (unicast) when not given.", 0, 0,
+                      "Use udpu (unicast, the default), udp (multicast) or knet.", 0, 0,
                       "udp|udpu|knet"},
                      {"votes", Format::kInteger, "Votes of this node; 1 when not given.", 1}}},
         run_create};

@@ -92,9 +92,11 @@ Command delnode_command() {
     return {"delnode",
             "Remove another node from the cluster.",
             {.arguments = {{"node", Format::kAddress, "The name or an address of the node."}},
-             .options = {{"purge", Format::kFlag, "Also delete /etc/pve/nodes/NODE."},
-                         {"yes", Format::kFlag,
-                          "Ask nothing. If only this node is missing for quorum, it is off."}}},
+             .options =
+                 {{"purge", Format::kFlag, "Also delete /etc/pve/nodes/NODE."},
+                  {"yes", Format::kFlag,
+                   "Do not ask for confirmation. If the cluster has no quorum without the node to "
+                   "be removed, you confirm with this option that the node is off or separated."}}},
             membership::run_delnode};
 }
 

@@ -101,7 +101,7 @@ Command explain_command() {
             {.options = {{"json", Format::kFlag, "Print JSON."},
                          {"last", Format::kInteger, "Show so many changes. The default is 10."},
                          {"without", Format::kText,
-                          "Say only whether this node can be rebooted now; exit 0 if so."}}},
+                          "Say only whether the named node can be rebooted now; exit 0 if so."}}},
             run_explain};
 }
 
@@ -115,7 +115,8 @@ Command health_command() {
 Command metrics_command() {
     return {"metrics",
             "Print the state of the cluster in the Prometheus text format.",
-            {.options = {{"output", Format::kText, "Replace this file atomically instead."}}},
+            {.options = {{"output", Format::kText,
+                          "Write the metrics to this file, and replace it atomically."}}},
             run_metrics};
 }
 

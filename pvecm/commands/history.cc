@@ -410,7 +410,8 @@ int revert(Run& run) {
 std::vector<Command> table() {
     const Parameter json{"json", Format::kFlag, "Print JSON."};
     const Parameter node{"node", Format::kText, "Use the history of this node (name or id)."};
-    const Parameter limit{"limit", Format::kInteger, "At most so many changes (30); 0 for all."};
+    const Parameter limit{"limit", Format::kInteger,
+                          "Show at most this many changes, or all with 0. The default is 30."};
     const Parameter change{"change", Format::kFlag, "Compare PATH@N with what it replaced."};
     const Parameter path{"path", Format::kText,
                          "A file in /etc/pve, or PATH@N for a version that pvecm log shows."};

@@ -190,7 +190,8 @@ int run_leave(Context& context, const Values& values) {
 Command leave_command() {
     return {"leave",
             "Separate this node from its cluster. It keeps a writable copy of the files.",
-            {.options = {{"purge", Format::kFlag, "Delete the other nodes' directories from it."},
+            {.options = {{"purge", Format::kFlag,
+                          "Delete the other nodes' directories from this node's copy of /etc/pve."},
                          {"yes", Format::kFlag, "Do not ask for confirmation."}}},
             membership::run_leave};
 }

@@ -23,9 +23,10 @@ int run_link(Context& context, const Values& values) {
     return kDone;
 }
 
-constexpr Parameter kPriority{
-    "priority", Format::kInteger,
-    "Up to 255; 1 is the default. A network with a lower one is a backup.", 0, 255};
+constexpr Parameter kPriority{"priority", Format::kInteger,
+                              "The network's priority, up to 255. The default is 1. A network with "
+                              "a lower priority is a backup.",
+                              0, 255};
 
 Parameters link_parameters(bool addresses) {
     Parameters parameters{.arguments = {{"link", Format::kInteger, "Number of the network, 0 to 7.",

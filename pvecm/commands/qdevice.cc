@@ -421,25 +421,29 @@ int run_qdevice_remove(Context& context, const Values& values) {
 }  // namespace
 
 Command qdevice_setup_command() {
-    return {"qdevice setup",
-            "Add a quorum device: a vote from corosync-qnetd on another machine.",
-            {.arguments = {{"address", Format::kAddress, "The machine that runs corosync-qnetd."}},
-             .options = {{"archive", Format::kText,
-                          "Use no ssh to that machine: write its certificate database to this "
-                          "file, and wait until it is unpacked there."},
-                         {"force", Format::kFlag,
-                          "Replace a device or its certificates; allow an odd node count."},
-                         {"network", Format::kText,
-                          "CIDR of the ring network over which ssh reaches the nodes."}}},
-            run_qdevice_setup};
+    return {
+        "qdevice setup",
+        "Add a quorum device: a vote from corosync-qnetd on another machine.",
+        {.arguments = {{"address", Format::kAddress, "The machine that runs corosync-qnetd."}},
+         .options =
+             {{"archive", Format::kText,
+               "Use no ssh to that machine: write its certificate database to this "
+               "file, and wait until it is unpacked there."},
+              {"force", Format::kFlag,
+               "Replace an existing device or its certificates, and allow an odd number of nodes."},
+              {"network", Format::kText,
+               "Reach the nodes by ssh at their ring addresses in this subnet, such as "
+               "10.1.2.0/24."}}},
+        run_qdevice_setup};
 }
 
 Command qdevice_remove_command() {
-    return {
-        "qdevice remove",
-        "Remove the quorum device.",
-        {.options = {{"yes", Format::kFlag, "Ask nothing. The nodes that are missing are off."}}},
-        run_qdevice_remove};
+    return {"qdevice remove",
+            "Remove the quorum device.",
+            {.options = {{"yes", Format::kFlag,
+                          "Do not ask for confirmation. With this option, you confirm that all "
+                          "missing nodes are off or separated."}}},
+            run_qdevice_remove};
 }
 
 }  // namespace pvecm

@@ -144,7 +144,8 @@ Command status_command() {
         "Show quorum, votes and members of the cluster, and its problems.",
         {.options = {{"json", Format::kFlag, "Print JSON."},
                      {"watch", Format::kFlag, "Show members, paths and files until interrupted."},
-                     {"count", Format::kInteger, "With --watch: end after so many views.", 1}}},
+                     {"count", Format::kInteger,
+                      "With -watch, exit after showing the status this many times.", 1}}},
         run_status};
 }
 
