@@ -76,5 +76,9 @@ class StateOf98900dc7(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_98900dc7", 37
 
 
+class StateOf07e6ad37(StateOf905b27dc):
+    FIXTURE, VERSION = DATA + "/release_07e6ad37", 37
+
+
 if __name__ == "__main__":
     unittest.main()

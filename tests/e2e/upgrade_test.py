@@ -276,5 +276,9 @@ class UnderProxmoxLoadFrom98900dc7(UnderProxmoxLoad):
     RELEASE = "98900dc7"
 
 
+class UnderProxmoxLoadFrom07e6ad37(UnderProxmoxLoad):
+    RELEASE = "07e6ad37"
+
+
 if __name__ == "__main__":
     unittest.main()
