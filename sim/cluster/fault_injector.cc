@@ -289,8 +289,7 @@ void FaultInjector::on_tick(const Event& event) {
 }
 
 void FaultInjector::hand_out_key(NodeMask hosts) {
-    const bool has_key = world_.options.sealed && world_.options.layer == Layer::kStack;
-    for (std::uint32_t node = 0; has_key && node < world_.options.nodes; ++node) {
+    for (std::uint32_t node = 0; node < world_.options.nodes; ++node) {
         if ((hosts & mask_of(node)) != 0) {
             (*nodes_)[node]->key_file() = totem::group::KeyName{key_changes_};
         }

@@ -231,7 +231,8 @@ void draw_token_change(const Options& options, const Span& span, Schedule& sched
 void draw_key_changes(const Options& options, Schedule& schedule) {
     Draws draws(options.seed, Purpose::kSchedule, kPlace<fault::ChangeKey>);
     const auto quarter_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{4});
-    for (std::uint32_t quarter = 0; options.sealed && quarter < 2; ++quarter) {
+    const bool has_key = options.sealed && options.layer == Layer::kStack;
+    for (std::uint32_t quarter = 0; has_key && quarter < 2; ++quarter) {
         const milliseconds at{(quarter + 1) * quarter_ms + draws.below(quarter_ms / 2 + 1)};
         const milliseconds lasts{draws.pick(std::array{1, 20, 500})};
         schedule.push_back({at, lasts, fault::ChangeKey{draw_group(draws, options.nodes)}});

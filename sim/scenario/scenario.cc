@@ -312,7 +312,7 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     }
     for (const TomlTable& fault : table.tables("fault")) {
         // The quorum profiles may use fewer nodes than the file's number.
-        scenario.schedule.push_back(read_fault(fault, nodes, scenario.options.networks.count));
+        scenario.schedule.push_back(read_fault(fault, nodes, scenario.options));
     }
     if (file.error()) {
         return Unexpected{*file.error()};

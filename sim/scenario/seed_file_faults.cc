@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "sim/model/profile.h"
 #include "sim/scenario/units.h"
 
 namespace sim {
@@ -59,6 +60,13 @@ void read_field(const TomlTable& table, std::string_view key, const Field& field
 void read_named_fields(const TomlTable& table, Fault& fault, ClusterSize size) {
     fault::Fields fields{{"at", fault.at}, {"for", fault.lasts}};
     std::ranges::copy(fault.fields(), std::back_inserter(fields));
+    for (const auto& [lead, example] : {std::pair{"on", "\"stored\""}, {"then", "\"gather\""}}) {
+        const std::string key = lead;
+        if (table.has("then") || table.has(key + "_nodes") || table.has(key + "_within") ||
+            table.has(key + "_delay")) {
+            table.require(key, example);
+        }
+    }
     if (table.has("on")) {
         fault.triggers.resize(table.has("then") ? 2 : 1, {.nodes = all_nodes(size.nodes)});
     }
@@ -73,6 +81,26 @@ void read_named_fields(const TomlTable& table, Fault& fault, ClusterSize size) {
     for (const Field& field : fields) {
         read_field(table, field.key, field, size);
     }
+}
+
+// What the file lacks for the fault to do anything; null if nothing.
+const char* unmet_need(const TomlTable& table, const Fault& fault, const Options& options) {
+    if (fault.is<fault::WriteBurst>() && !(options.files.on && table.has("calls"))) {
+        return "the key calls, and a profile that runs cfsd, such as \"files\"";
+    }
+    if (fault.is<fault::ChangeKey>() && !(options.sealed && options.layer == Layer::kStack)) {
+        return R"(the layer "stack", and a profile with a key, such as "sealed")";
+    }
+    const bool has_device = runs_config(options) && options.quorum.device_votes != 0;
+    if (fault.is<fault::SetDevice>() && !(has_device && table.has("for"))) {
+        return "a profile such as \"config\", device_votes in [quorum], and the key for, which "
+               "says how long the administrator tries";
+    }
+    if (fault.is<fault::WriteBurst, fault::SetDevice, fault::SetToken, fault::PreferNetwork>() &&
+        !table.has("nodes")) {
+        return "the key nodes, as in nodes = [1]";
+    }
+    return nullptr;
 }
 
 // ---- the older form, in which all kinds have the same keys
@@ -189,7 +217,8 @@ NodeMask read_nodes(const TomlTable& table, std::string_view key, std::uint32_t 
     return mask;
 }
 
-Fault read_fault(const TomlTable& table, std::uint32_t nodes, std::uint32_t networks) {
+Fault read_fault(const TomlTable& table, std::uint32_t nodes, const Options& options) {
+    const std::uint32_t networks = options.networks.count;
     Schedule all;
     std::string names;
     for (const FaultKind& kind : fault_kinds()) {
@@ -208,6 +237,9 @@ Fault read_fault(const TomlTable& table, std::uint32_t nodes, std::uint32_t netw
     if (fault.is<fault::RemoveNetwork, fault::MoveLink, fault::PreferNetwork>() &&
         (!table.has("network") || networks == 1)) {
         table.fail(std::string(fault.name()) + " must name one of several networks");
+    }
+    if (const char* const need = unmet_need(table, fault, options)) {
+        table.fail(std::string(fault.name()) + " needs " + need);
     }
     return fault;
 }

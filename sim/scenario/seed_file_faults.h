@@ -12,6 +12,6 @@ namespace sim {
 // A list of ids from 1 to `nodes`; none if the key is absent.
 [[nodiscard]] NodeMask read_nodes(const TomlTable& table, std::string_view key,
                                   std::uint32_t nodes);
-[[nodiscard]] Fault read_fault(const TomlTable& table, std::uint32_t nodes, std::uint32_t networks);
+[[nodiscard]] Fault read_fault(const TomlTable& table, std::uint32_t nodes, const Options& options);
 
 }  // namespace sim

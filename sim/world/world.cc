@@ -109,6 +109,7 @@ void World::add_faults(const Schedule& faults) {
 
 void World::begin_fault(const Fault& fault) {
     if (!fault.triggers.empty()) {
+        recorder_.log(now_, "Fault waits: " + explain(fault));
         strikes_->arm(fault);
         return;
     }

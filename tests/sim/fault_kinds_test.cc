@@ -16,11 +16,10 @@ namespace fault = sim::fault;
 using fault::Field;
 using sim::Fault;
 
-constexpr const char* kHead = "nodes = 3\nnetworks = 2\nprofile = 'calm'\n[[fault]]\n";
-
-totem::Result<sim::Scenario, std::string> load(const std::string& table) {
+totem::Result<sim::Scenario, std::string> load(const std::string& table,
+                                               const char* cluster = "profile = 'calm'") {
     const std::string path = sim::scratch_file("fault_kinds_test.toml");
-    std::ofstream(path) << kHead << table;
+    std::ofstream(path) << "nodes = 3\nnetworks = 2\n" << cluster << "\n[[fault]]\n" << table;
     return sim::load_scenario(path);
 }
 
@@ -36,7 +35,10 @@ TEST(FaultKinds, EachIsReadBackAndExplained) {
         for (const Field& field : fault.fields()) {
             field.set(field.least + 1);
         }
-        const auto read = load(sim::describe(fault));
+        const auto read =
+            load(sim::describe(fault), fault.is<fault::SetDevice>()
+                                           ? "profile = 'config'\n[quorum]\ndevice_votes = 1"
+                                           : "profile = 'sealed-files'");
         ASSERT_TRUE(read) << read.error();
         EXPECT_EQ(sim::describe(read->schedule.at(0)), sim::describe(fault));
         EXPECT_EQ(sim::explain(fault).find_first_of("{}?"), std::string::npos);
@@ -62,6 +64,12 @@ TEST(FaultKinds, AWrongKeyOrValueIsNamed) {
               "6: fault.period = \"1us\": must be at least \"1ms\"");
     EXPECT_EQ(error_of("kind = 'flap'\nat = '1s'"),
               "4: fault.period is missing, as in period = \"1ms\"");
+}
+
+TEST(FaultKinds, OneThatCouldDoNothingIsRefused) {
+    for (const std::string kind : {"write-burst", "change-key", "set-device", "set-token"}) {
+        EXPECT_NE(error_of("kind = '" + kind + "'").find(kind + " needs "), std::string::npos);
+    }
 }
 
 // The first file has a fault of each kind in the form that the first releases wrote.

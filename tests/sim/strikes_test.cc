@@ -125,7 +125,8 @@ TEST(Strikes, AreReadFromASeedFile) {
     EXPECT_EQ(load(format_scenario(*read))->schedule, read->schedule);
     EXPECT_NE(load(head + "on = 'noon'").error().find("must be started, stopped"),
               std::string::npos);
-    EXPECT_NE(load(head + "then = 'gather'").error().find("fault.then"), std::string::npos);
+    EXPECT_NE(load(head + "then = 'gather'").error().find("fault.on is missing"),
+              std::string::npos);
 }
 
 TEST(Strikes, ShrinkToTheTriggerThatMatters) {
