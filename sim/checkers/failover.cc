@@ -59,6 +59,12 @@ bool Failover::is_steady(Instant now) const {
            pairs_work_from_ && now >= *pairs_work_from_;
 }
 
+void Failover::on(const Started& event) {
+    if (event.where.life > 1 && pairs_work_from_) {
+        pairs_work_from_ = event.where.at + formation_;
+    }
+}
+
 void Failover::on(const NetworksChanged& event) {
     const Instant now = event.where.at;
     state_ = *event.state;

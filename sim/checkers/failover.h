@@ -1,5 +1,5 @@
 // N1, N2, N3 and N8: while each pair of nodes has a working path, the ring does not notice what
-// happens to the other paths. It runs while nothing but networks fail.
+// happens to the other paths. It runs while only networks fail, or nodes crash.
 #pragma once
 
 #include <array>
@@ -16,7 +16,8 @@ class Failover : public Checker {
     Failover(Findings& findings, const Options& options);
 
     using Checker::on;
-    void on(const Failed& /*event*/) override { retire(); }
+    void on(const Failed& /*event*/) override { in_whole_ring_ = 0; }
+    void on(const Started& event) override;
     void on(const NetworksChanged& event) override;
     void on(const Configured& event) override;
     void on(const StateChanged& event) override;

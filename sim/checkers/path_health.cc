@@ -65,6 +65,24 @@ void PathHealth::restart(Instant now, std::uint32_t node, NetworkMask networks) 
 void PathHealth::on(const Started& event) {
     preferred_[event.where.node].reset();
     restart(event.where.at, event.where.node, ~NetworkMask{0});
+    for (const Direction path : directions_) {
+        if (event.where.life > 1 &&
+            (path.from == event.where.node || path.to == event.where.node)) {
+            history_[path].detached_until = event.where.at;
+        }
+    }
+    down_ &= ~mask_of(event.where.node);
+    follow_pairs(event.where.at);
+}
+
+void PathHealth::on(const Failed& event) {
+    down_ |= mask_of(event.where.node);
+    follow_pairs(event.where.at);
+}
+
+void PathHealth::follow_pairs(Instant now) {
+    const bool work = down_ == 0 && state_.every_pair_works();
+    pairs_work_since_ = work ? std::optional(pairs_work_since_.value_or(now)) : std::nullopt;
 }
 
 void PathHealth::on(const FaultChanged& event) {
@@ -115,8 +133,7 @@ void PathHealth::on(const NetworksChanged& event) {
         restart(now, node, next.configured[node] ^ state_.configured[node]);
     }
     state_ = next;
-    pairs_work_since_ =
-        state_.every_pair_works() ? std::optional(pairs_work_since_.value_or(now)) : std::nullopt;
+    follow_pairs(now);
 }
 
 // Jitter alone can make a clean path miss rounds.
@@ -158,7 +175,7 @@ void PathHealth::take_report(const Where& where, Direction path, Report& report,
             where, "N5",
             "reports " + name_of(path) + " as " + std::string(to_string(fault)) + ", but it works");
     }
-    // Either report can be up to half a token timeout late, and a reload starts afresh.
+    // Either report can be up to half a token timeout late, and a reload or restart starts afresh.
     const Duration held = where.at - report.since;
     const bool reloaded =
         history.detached_until && *history.detached_until + detection_ >= report.since;

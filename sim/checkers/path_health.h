@@ -1,5 +1,5 @@
 // N4, N5, N6 and N14: what nodes report about their paths, and which ones they use, agrees with
-// what the networks really do. It runs while nothing but networks fail.
+// what the networks really do. It runs while only networks fail, or nodes crash.
 #pragma once
 
 #include <optional>
@@ -18,7 +18,7 @@ class PathHealth : public Checker {
 
     using Checker::on;
     void on(const Started& event) override;
-    void on(const Failed& /*event*/) override { retire(); }
+    void on(const Failed& event) override;
     void on(const FaultChanged& event) override;
     void on(const NetworksChanged& event) override;
     void on(const PathReported& event) override;
@@ -59,6 +59,7 @@ class PathHealth : public Checker {
     // When both ends must have taken it back into use; nothing while it does not work.
     [[nodiscard]] std::optional<Instant> recovered_by(Direction path) const;
     [[nodiscard]] std::uint8_t priority(Instant now, Direction path) const;
+    void follow_pairs(Instant now);
     void count_token(Instant now, Direction used);
     // The same two nodes have a path of higher priority, which the sender must know to work.
     [[nodiscard]] bool is_backup(Instant now, Direction path) const;
@@ -81,6 +82,7 @@ class PathHealth : public Checker {
     std::vector<Direction> directions_;
     NetworkState state_;
     PerDirection<History> history_;
+    NodeMask down_ = 0;
     std::optional<Instant> pairs_work_since_ = Instant{};
     NodeMask passing_token_ = 0;  // the next token datagram of these nodes is the first copy
     Where passed_{};              // the last token, for its copies

@@ -9,6 +9,7 @@
 #include "sim/checkers/path_health.h"
 #include "sim/checkers/path_use.h"
 #include "sim/checkers/quarantine.h"
+#include "sim/checkers/raised_votes.h"
 #include "sim/checkers/service.h"
 #include "sim/checkers/slow_line.h"
 #include "sim/model/profile.h"
@@ -50,13 +51,15 @@ bool hits_only_clients(const Fault& fault) {
                     fault::DiskFails, fault::Idle>();
 }
 
+// Their checkers wait for a crashed node to be back.
 bool hits_only_paths(const Fault& fault) {
     Fault copy = fault;
     const bool one_network = std::ranges::any_of(copy.fields(), [](const fault::Field& field) {
         return field.type == fault::Field::Type::kNetwork && field.get() != 0;
     });
     const auto* const loss = fault.as<fault::Loss>();
-    return is_light_load(fault) || hits_only_clients(fault) || fault.is<fault::ChangeKey>() ||
+    return is_light_load(fault) || hits_only_clients(fault) ||
+           fault.is<fault::ChangeKey, fault::Crash>() ||
            (loss != nullptr && loss->per_mille <= kLightLossPerMille) ||
            (one_network && fault.is<fault::Cut, fault::Loss, fault::Latency, fault::Corrupt,
                                     fault::Mtu, fault::NoMulticast, fault::InterfaceDown,
@@ -109,6 +112,9 @@ void add_conditional_checkers(Recorder& recorder, const Options& options) {
     }
     if (has_promises(options) && options.networks.count > 1) {
         recorder.add_checker<PathUse>(options);
+    }
+    if (has_fixed_votes(options.quorum)) {
+        recorder.add_checker<RaisedVotes>(options);
     }
     // The other promises are those of a cluster in which all nodes run totemd.
     const QuorumOptions& quorum = options.quorum;

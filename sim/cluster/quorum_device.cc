@@ -94,6 +94,10 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
         node.ask_votequorum(now, register_request());
         return;
     }
+    poll_late(now, index);
+    if (!node.alive()) {
+        return;
+    }
     ask_arbiter(now, index);
     if (now - client.contact > world_.options.quorum.client_timeout()) {
         world_.recorder.cover(Feature::kArbiterUnreachable);
@@ -101,6 +105,25 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
     } else if (client.judged == daemon.votes().ring() &&
                client.verdict != Arbiter::Verdict::kWait) {
         poll(now, index, client.verdict == Arbiter::Verdict::kYes);
+    }
+}
+
+// A poll may cross the news of a new ring.
+void QuorumDevice::poll_late(Instant now, std::uint32_t index) {
+    SimNode& node = *(*nodes_)[index];
+    const Client& client = clients_[index];
+    const votequorum::VoteQuorum& votes = node.stack()->votes();
+    if (!client.votes || client.polled == votes.ring() || !votes.device().awaited() ||
+        now - client.polled_at > world_.options.quorum.device_timeout / 2) {
+        return;
+    }
+    node.ask_votequorum(now, poll_request(client.polled, true));
+    if (node.alive() && !votes.device().awaited() &&
+        (votes.device().flags() & votequorum::kFlagDeviceVotes) != 0) {
+        world_.recorder.report({"device",
+                                "Q14",
+                                "counts a vote that was cast for an earlier ring",
+                                {now, index, node.life()}});
     }
 }
 

@@ -42,6 +42,7 @@ class QuorumDevice {
     template <typename Kind>
     [[nodiscard]] const Kind* find(std::uint32_t node) const;
     void run_client(Instant now, std::uint32_t index);
+    void poll_late(Instant now, std::uint32_t index);
     void stop_client(Instant now, std::uint32_t index);
     void ask_arbiter(Instant now, std::uint32_t index);
     void poll(Instant now, std::uint32_t index, bool votes);

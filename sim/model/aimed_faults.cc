@@ -44,10 +44,10 @@ constexpr std::array kRareInFiles{moment("cfsd-started"),    moment("store-faile
                                   moment("replica-notice"),  moment("side-chosen")};
 constexpr std::array kRareInQuorum{moment("quorum-input"), moment("device-vote"),
                                    moment("reloaded")};
-constexpr std::array kRareInConfig{moment("config-written"),   moment("config-fetched"),
-                                   moment("config-stored"),    moment("config-stored"),
-                                   moment("config-confirmed"), moment("config-confirmed"),
-                                   moment("reloaded")};
+constexpr std::array kRareInConfig{
+    moment("config-written"), moment("config-fetched"),   moment("config-stored"),
+    moment("config-stored"),  moment("config-confirmed"), moment("config-confirmed"),
+    moment("config-asked"),   moment("config-asked"),     moment("reloaded")};
 
 class AimedFaults {
   public:
@@ -83,6 +83,11 @@ class AimedFaults {
         }
         for (std::uint32_t left = percent == 0 ? 0 : draws_.below(3); left > 0; --left) {
             aim_at_rare_moment();
+        }
+        for (const Fault& fault : Schedule(*schedule_)) {
+            if (fault.is<fault::AddNode, fault::SetVotes>() && percent != 0 && draws_.chance(500)) {
+                aim_at_reloads(fault);
+            }
         }
     }
 
@@ -139,6 +144,13 @@ class AimedFaults {
         }
     }
 
+    // The ring breaks before the nodes have told each other of the edit.
+    void aim_at_reloads(const Fault& edit) {
+        const NodeMask hit = one_node();
+        const Fault when{.at = edit.at, .triggers = {{moment("reloaded"), everybody_, edit.lasts}}};
+        add(when, 2 * failover_, fault::Cut{{hit, everybody_ & ~hit}, true});
+    }
+
     Trigger in_recovery() {
         return {at_replica() ? draws_.pick(kOfExchanges) : draws_.pick(kOfNewRings), one_node(),
                 2 * failover_};
@@ -147,9 +159,13 @@ class AimedFaults {
     void add_load(const Fault& when, bool writes) {
         if (writes) {
             add(when, {}, fault::WriteBurst{everybody_, draws_.between(2, 8)});
-        } else if (draws_.chance(300) && options_->layer == Layer::kStack) {
-            add(when, {},
-                fault::LargeMessage{group(), draws_.pick(std::array{5'000U, 40'000U, 150'000U})});
+        } else if (draws_.chance(400) && options_->layer == Layer::kStack) {
+            // One frame then ends a message and begins the next.
+            const fault::LargeMessage large{group(),
+                                            draws_.pick(std::array{5'000U, 20'000U, 70'000U})};
+            for (int left = 3; left > 0; --left) {
+                add(when, {}, large);
+            }
         } else {
             add(when, {}, fault::Burst{everybody_, draws_.pick(std::array{2U, 10U, 30U})});
         }
@@ -214,6 +230,7 @@ class AimedFaults {
                               draws_.between(1, 20)});
         offer(allows(kBits<fault::Reorder>), fault::Reorder{{hit, everybody_}, 300, 4 * rotation_});
         offer(allows(kBits<fault::ClientCrash>), fault::ClientCrash{hit, files ? kCfsd : 0});
+        offer(draws_quorum(options_->profile), fault::Reload{hit});
         offer(files, fault::Crash{draws_.chance(500) ? everybody_ : rest, DiskFate::kPowerCut});
         offer(files, fault::ClientPause{hit, kCfsd});
         offer(files, fault::SlowDisk{hit, milliseconds{draws_.pick(std::array{100, 1000})}});

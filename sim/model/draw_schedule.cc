@@ -134,7 +134,7 @@ void draw_clocks(const Options& options, Schedule& schedule) {
 void draw_deafness(const Options& options, Schedule& schedule) {
     constexpr std::uint32_t kSoon = 200;
     Draws draws(options.seed, Purpose::kSchedule, 1);
-    if (options.nodes < 2 || options.ring.fail_recv_const > kSoon || !draws.chance(150)) {
+    if (options.nodes < 2 || options.ring.fail_recv_const > kSoon || !draws.chance(500)) {
         return;
     }
     const NodeMask deaf = mask_of(draws.below(options.nodes));
@@ -142,6 +142,19 @@ void draw_deafness(const Options& options, Schedule& schedule) {
     schedule.push_back({milliseconds{draws.below(chaos_ms / 2)},
                         4 * Duration{options.ring.token} + seconds{4},
                         no_messages(all_nodes(options.nodes) & ~deaf, deaf)});
+}
+
+// Frames travel in pieces only while no network carries them whole. Some pieces then arrive twice.
+void draw_repeated_pieces(const Options& options, const Span& span, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kSchedule, kPlace<fault::Mtu>);
+    if (options.networks.link_layer != all_nodes(options.nodes) || !draws.chance(150)) {
+        return;
+    }
+    const fault::Paths paths{draw_group(draws, options.nodes), all_nodes(options.nodes)};
+    const milliseconds at{draws.below(span.chaos_ms)};
+    const milliseconds lasts{2 * span.token_ms + 2000};
+    schedule.push_back({at, lasts, fault::Mtu{paths, 576}});
+    schedule.push_back({at, lasts, fault::Duplicate{paths, 200, microseconds{100}}});
 }
 
 // The last words of a node are lost to all others, who speak behind the gap; then it dies, and
@@ -300,6 +313,7 @@ Schedule draw_schedule(const Options& options) {
     }
     if ((profile.kinds & kBits<fault::Corrupt>) != 0) {
         draw_deafness(options, schedule);
+        draw_repeated_pieces(options, span, schedule);
         draw_token_change(options, span, schedule);
     }
     if (options.flood) {

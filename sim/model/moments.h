@@ -16,7 +16,7 @@ inline constexpr std::string_view kMomentNames =
     "message-sent, message-held, message-delivered, message-safe, path-changed, contact-changed, "
     // its services and their clients
     "synchronising, quorate, inquorate, quorum-input, device-vote, reloaded, config-written, "
-    "config-fetched, config-stored, config-confirmed, client-started, client-sent, "
+    "config-asked, config-fetched, config-stored, config-confirmed, client-started, client-sent, "
     "client-received, group-changed, "
     // cfsd
     "cfsd-started, cfsd-stopped, write-asked, write-ordered, store-began, stored, store-failed, "

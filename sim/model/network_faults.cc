@@ -32,7 +32,14 @@ class NetworkFaults {
         draw_background();
         // The ring has formed by then.
         Duration at = seconds{3} + microseconds{draws_.below(1'000'000)};
+        // During a key change, a restart would part the node from the others.
+        bool restarts = !options_->sealed && commands_.chance(400);
         while (at < options_->heal_at) {
+            if (restarts && at > options_->heal_at / 3 && at < options_->heal_at * 2 / 3) {
+                add({at, milliseconds{1}, fault::Crash{mask_of(commands_.below(options_->nodes))}});
+                at += seconds{2};
+                restarts = false;
+            }
             const Duration lasts = draw_length();
             const std::size_t first = schedule_->size();
             add_episode(at, lasts);

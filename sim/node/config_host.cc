@@ -195,11 +195,14 @@ void ConfigHost::request(Instant now, HostCommand command) {
 }
 
 void ConfigHost::send(const rejoin::Outgoing& outgoing) {
+    const std::uint32_t to = outgoing.to.address.bytes.at(3);
+    if (std::holds_alternative<rejoin::PieceRequest>(outgoing.message.body)) {
+        world_.recorder.tell_checkers(ConfigStep{{now_, to - 1, 0}, ConfigStep::Kind::kAsked});
+    }
     const auto frame = rejoin::wrap_plain(id_of(node_), rejoin::encode(outgoing.message));
-    world_.wire.transmit(now_, node_, totem::FrameType::kHoldCancel,
-                         {.link = outgoing.to.link,
-                          .to = totem::NodeId{outgoing.to.address.bytes.at(3)},
-                          .body = pool_.copy(frame)});
+    world_.wire.transmit(
+        now_, node_, totem::FrameType::kHoldCancel,
+        {.link = outgoing.to.link, .to = totem::NodeId{to}, .body = pool_.copy(frame)});
 }
 
 void ConfigHost::write(Record record, std::string text) {
@@ -305,6 +308,9 @@ std::optional<HostCommand> ConfigHost::on_event(const Event& event) {
     if (step_at_ && *step_at_ <= event.at) {
         step_at_.reset();
         step(event.at, {});
+        if (step_at_ <= event.at + std::chrono::microseconds{1}) {
+            world_.recorder.tell_checkers(Woke{{event.at, node_, life_}});  // it may spin (N7)
+        }
     }
     return std::nullopt;
 }

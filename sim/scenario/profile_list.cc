@@ -30,7 +30,7 @@ constexpr std::array<ProfileSummary, kProfiles.size()> kProfileSummaries{{
     {"stall-files", "disks that stall under writes, beside crashes, cuts and power cuts"},
     {"hostile-files", "databases that are lost, rolled back, cloned or from another cluster"},
     {"override-files", "pvecm expected on the sides of a split, so that both may write"},
-    {"networks", "one of several networks fails, while each pair of nodes keeps a path"},
+    {"networks", "one of several networks fails, but each pair keeps a path; a node may restart"},
     {"sealed-networks", "as networks, on an encrypted ring"},
     {"quorum", "a milder full, with uneven votes, quorum options and a quorum device"},
     {"quorum-files", "as quorum, while the nodes write files"},

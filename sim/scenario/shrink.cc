@@ -90,7 +90,9 @@ class Shrinker {
         change_options([](Options& o) { o.quorum.last_man_standing = {}; });
         change_options([](Options& o) { o.quorum.downscale_to = 0; });
         change_options([](Options& o) { o.quorum.tracks_votes = false; });
-        change_options([](Options& o) { o.quorum.device_votes = 0; });
+        if (std::ranges::count(best_.schedule, fault::SetDevice::kName, &Fault::name) == 0) {
+            change_options([](Options& o) { o.quorum.device_votes = 0; });
+        }
         change_options([](Options& o) { o.wait_for_all = o.quorum.never_wait = false; });
         change_options([](Options& o) { o.votes = {}; });
         change_options([](Options& o) { o.quorum.unlisted = 0; });

@@ -17,6 +17,7 @@ struct ConfigStep {
         kFetched,    // totemd has
         kBooted,     // totemd has loaded `file` at its first start since the machine has booted
         kCopied,     // by the command that a node has named
+        kAsked,      // another node has just sent this one a request for its file
     };
     Where where;
     Kind kind{};

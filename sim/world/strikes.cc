@@ -133,6 +133,8 @@ void Strikes::on(const ConfigLoaded& event) {
 void Strikes::on(const ConfigStep& event) {
     if (event.kind == ConfigStep::Kind::kWritten) {
         reach(event.where, moment("config-written"));
+    } else if (event.kind == ConfigStep::Kind::kAsked) {
+        reach(event.where, moment("config-asked"));
     }
 }
 

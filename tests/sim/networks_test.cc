@@ -141,9 +141,10 @@ TEST(NetworkProfile, LeavesEachPairAWorkingPathAndDrawsEveryFault) {
         }
     }
     EXPECT_TRUE(split);
-    EXPECT_EQ(kinds, (std::set<std::string_view>{"loss", "latency", "cut", "corrupt", "burst",
-                                                 "mtu", "no-multicast", "flap", "interface-down",
-                                                 "remove-network", "move-link", "prefer-network"}));
+    EXPECT_EQ(kinds,
+              (std::set<std::string_view>{
+                  "loss", "latency", "cut", "corrupt", "burst", "mtu", "no-multicast", "flap",
+                  "interface-down", "remove-network", "move-link", "prefer-network", "crash"}));
 }
 
 TEST(NetworkScenario, RunsAgainFromItsFile) {

@@ -107,8 +107,8 @@ TEST(Strikes, FindEachUsualMomentAroundAPowerCut) {
     }
     for (const char* rare :
          {"pause-noticed", "client-started", "contact-changed", "quorum-input", "device-vote",
-          "reloaded", "config-written", "config-fetched", "config-stored", "config-confirmed",
-          "store-failed", "backlog-written", "side-chosen"}) {
+          "reloaded", "config-written", "config-asked", "config-fetched", "config-stored",
+          "config-confirmed", "store-failed", "backlog-written", "side-chosen"}) {
         missed.erase(rare);
     }
     EXPECT_EQ(missed, std::set<std::string_view>{});
