@@ -2,9 +2,20 @@
 
 #include <string>
 
+#include "cfs/core/replica/promise_record.h"
 #include "sim/checkers/lost_majority.h"
+#include "sim/trace/store_record.h"
 
 namespace sim {
+
+namespace {
+
+std::uint64_t last_opened_epoch(const cfs::Promise& promise) {
+    const auto record = cfs::decode_promise_record(promise.record);
+    return record ? record->earlier.opened().epoch : 0;
+}
+
+}  // namespace
 
 void FileHistory::check_loss(const Where& where, Ref state, bool stale) {
     const Ref last = ledger_->acknowledged();
@@ -77,6 +88,25 @@ void FileHistory::on(const FileAdopted& event) {
                !ledger_->may_suffice(event.where.node, event.members)) {
         violate(event.where, "S7",
                 text(event.after) + " adopted in a view of " + members_text(event.members));
+    }
+}
+
+void FileHistory::on(const FileNotice& event) {
+    if (event.kind == cfs::Notice::Kind::kEpochOpened) {
+        opened_.insert(event.number);
+    }
+}
+
+// That note ends the need for a quorum by earlier votes. If it came too soon, a write would be lost
+// only after a change of several votes, which seeds hardly draw.
+void FileHistory::on(const StoreStep& event) {
+    if (event.kind == StoreStep::Kind::kOpened) {
+        opened_.insert(last_opened_epoch(event.stored->promise));  // the disk may be a stranger's
+    } else if (event.kind == StoreStep::Kind::kAdded && event.batch->promise) {
+        if (const auto epoch = last_opened_epoch(*event.batch->promise); !opened_.contains(epoch)) {
+            violate(event.where, "S8",
+                    "stores epoch " + std::to_string(epoch) + " as opened, which it has not");
+        }
     }
 }
 

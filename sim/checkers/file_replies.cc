@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 
 #include "sim/checkers/lost_majority.h"
 
@@ -56,8 +57,17 @@ void FileReplies::on(const FilesWoke& event) {
     replicas_[event.where.node].woke_at = event.where.at;
 }
 
+void FileReplies::on(const FilesStarted& event) {
+    std::uint64_t& regular = replicas_[event.where.node].regular_before_restart;
+    regular = event.promise == regular ? regular : 0;
+}
+
 void FileReplies::on(const FilesFailed& event) {
-    replicas_[event.where.node] = {};
+    const Replica before = std::exchange(replicas_[event.where.node], {});
+    if (event.fate == DiskFate::kKept || event.fate == DiskFate::kPowerCut) {
+        replicas_[event.where.node].regular_before_restart =
+            std::max(before.regular_epoch, before.regular_before_restart);
+    }
     may_diverge_ =
         may_diverge_ || (event.fate != DiskFate::kKept && event.fate != DiskFate::kPowerCut);
 }
@@ -74,6 +84,24 @@ void FileReplies::on(const FileStored& event) {
         (!replica.lost_quorum || replica.status.obstacle == Obstacle::kNoQuorum)) {
         replica.regular_epoch = 0;
     }
+    if (event.promise > replica.regular_before_restart && !is_needed_in_half(event.where.node)) {
+        replica.regular_before_restart = 0;
+    }
+}
+
+// So it cannot merely follow an epoch that the others have opened.
+bool FileReplies::is_needed_in_half(std::uint32_t node) const {
+    const FileLedger::Replica& truth = ledger_->replica(node);
+    const FileQuorum& quorum = truth.quorum;
+    for (std::uint32_t other = 0; other < replicas_.size(); ++other) {
+        const FileQuorum& theirs = ledger_->replica(other).quorum;
+        if ((quorum.group & mask_of(other)) != 0 &&
+            (!theirs.device || theirs.lowered() || !theirs.same_votes(quorum))) {
+            return false;
+        }
+    }
+    return quorum.half(quorum.group) && quorum.of(mask_of(node)) != 0 &&
+           !truth.promised_by.lowered();
 }
 
 void FileReplies::check_status(const FileStatus& event) {
@@ -91,6 +119,10 @@ void FileReplies::check_status(const FileStatus& event) {
         !truth.quorum.lowered() && !truth.promised_by.lowered()) {
         violate(event.where, "Q14", "writes as a half, although it has lost quorum since all met");
     }
+    if (event.status->obstacle == Obstacle::kNone && event.status->override_epoch &&
+        replica.regular_before_restart != 0 && is_needed_in_half(event.where.node)) {
+        violate(event.where, "Q14", "writes as a half, although it has restarted since all met");
+    }
 }
 
 void FileReplies::on(const FileStatus& event) {
@@ -104,6 +136,7 @@ void FileReplies::on(const FileStatus& event) {
     }
     if (obstacle == Obstacle::kNone) {
         replica.regular_epoch = event.status->override_epoch ? 0 : event.status->epoch;
+        replica.regular_before_restart = 0;
         replica.lost_quorum = false;
     }
     replica.lost_quorum = replica.lost_quorum || obstacle == Obstacle::kNoQuorum;

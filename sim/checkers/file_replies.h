@@ -28,6 +28,7 @@ class FileReplies : public Checker {
     void on(const Failed& event) override;
     void on(const QuorumView& event) override;
     void on(const QuorumInput& event) override;
+    void on(const FilesStarted& event) override;
     void on(const FilesFailed& event) override;
     void on(const FileVotes& event) override;
     void on(const FileStored& event) override;
@@ -56,12 +57,15 @@ class FileReplies : public Checker {
         std::optional<Instant> left_writable;  // it has only compared states since
         std::uint64_t regular_epoch = 0;       // the last one that it promised, if it wrote in it
         bool lost_quorum = false;              // since then
+        // `regular_epoch` of an earlier life, if it has since promised only in a device half.
+        std::uint64_t regular_before_restart = 0;
         Instant woke_at{};
         bool full = false;  // its disk has been, since it started
         FilePlace shown;
         std::map<std::uint64_t, Request> requests;  // without a reply
     };
 
+    [[nodiscard]] bool is_needed_in_half(std::uint32_t node) const;
     void check_status(const FileStatus& event);
     void check_deadlines(const Where& where);
     void check_refusal(const FileAnswered& event, const Request& request);

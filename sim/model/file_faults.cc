@@ -5,9 +5,11 @@
 #include <chrono>
 
 #include "sim/model/draw_group.h"
+#include "sim/model/moments.h"
 #include "sim/model/override_faults.h"
 #include "sim/model/profile.h"
 #include "sim/model/random.h"
+#include "sim/model/timers.h"
 #include "totem/core/codec.h"
 
 namespace sim {
@@ -240,6 +242,54 @@ void add_stalls(const Options& options, Schedule& schedule) {
     }
 }
 
+NodeMask highest_of(NodeMask nodes, std::uint32_t count) {
+    while (count_of(nodes) > count) {
+        nodes &= nodes - 1;
+    }
+    return nodes;
+}
+
+// Liveness is judged after the faults, when a replica that cannot catch up is seldom needed. So a
+// bare majority begins that phase with a member that is behind, and whose donor has hung before.
+void add_needed_member_behind(const Options& options, Schedule& schedule) {
+    const Duration away = failover_time(options) + milliseconds{1000};
+    const Duration hang = milliseconds{3000};
+    const Duration back = options.heal_at - away - hang - milliseconds{1000};
+    const NodeMask donor = mask_of(0);  // it proposes, unless it is behind
+    if (options.nodes < 3 || (options.core & donor) == 0 ||
+        count_of(options.core) != options.nodes / 2 + 1 || back < 2 * away ||
+        options.timers == Timers::kLegacy) {
+        return;
+    }
+    const NodeMask behind = highest_of(options.core, 1);
+    // Other faults would restart that member, or give it another donor.
+    for (Fault& other : schedule) {
+        other.at = other.at < back - away ? other.at : other.at % (back - away);
+        other.lasts = std::min(other.lasts, back - away - other.at);
+    }
+    schedule.push_back({back - away, away, cut_off(behind, options)});
+    schedule.push_back(
+        {back, hang, fault::ClientPause{donor, kCfsd}, {{moment("epoch-opened"), donor, away}}});
+    schedule.push_back({options.heal_at - away, away, cut_off(behind, options)});
+}
+
+// The halves of a cluster with a quorum device take turns, and then one boots alone.
+void add_halves_in_turn(const Options& options, Schedule& schedule) {
+    Draws draws(options.seed, Purpose::kFiles, 33);
+    const Duration turn = options.heal_at / 5;
+    const NodeMask listed = all_nodes(options.nodes) & ~options.quorum.unlisted;
+    if (options.quorum.device_votes == 0 || count_of(listed) % 2 != 0 || !draws.chance(500)) {
+        return;
+    }
+    const NodeMask first = highest_of(listed, count_of(listed) / 2);
+    const NodeMask second = listed & ~first;
+    // Other faults would cost the first half its quorum, or override the votes.
+    std::erase_if(schedule, [&](const Fault& other) { return other.at < 4 * turn; });
+    schedule.push_back({turn / 2, turn, fault::Crash{second, DiskFate::kPowerCut}});
+    schedule.push_back({2 * turn, turn, fault::Crash{first, DiskFate::kPowerCut}});
+    schedule.push_back({3 * turn, turn, fault::Crash{second, DiskFate::kPowerCut}});
+}
+
 // Large files need a ring that transfers them within the time that a heal may take.
 void draw_variety(Options& options) {
     if (runs_config(options)) {
@@ -336,6 +386,7 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
     schedule.push_back(crash);
     if (options.profile == "files") {
         add_long_gaps(options, schedule);
+        add_needed_member_behind(options, schedule);
         add_damage(options, schedule);
     }
     if (options.profile == "stall-files") {
@@ -349,6 +400,9 @@ void draw_file_faults(const Options& options, Schedule& schedule) {
     }
     if (options.files.overrides && options.files.follows_quorum) {
         add_long_shortage(options, schedule);
+    }
+    if (!runs_config(options)) {
+        add_halves_in_turn(options, schedule);
     }
 }
 

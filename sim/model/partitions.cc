@@ -111,6 +111,9 @@ void add_hanging_timekeeper(const Options& options, Schedule& schedule) {
         return fault.at + fault.lasts > kCalmFrom && fault.at < kUntil;
     });
     schedule.push_back({kFrom, kUntil - kFrom, fault::ClientPause{mask_of(0), kCfsd}});
+    // S12 allows a few requests in vain, so at the end the callers ask for nothing but locks.
+    constexpr std::chrono::seconds kInsisting{20};
+    schedule.push_back({kUntil - kInsisting, kInsisting, fault::Idle{all_nodes(options.nodes)}});
 }
 
 // A crash, a pause or a cut, of one node, of several or of the whole network.

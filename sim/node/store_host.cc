@@ -2,9 +2,26 @@
 
 #include <memory>
 #include <span>
+#include <string>
 #include <variant>
 
 namespace sim {
+
+namespace {
+
+// Later batches may cover up what an adoption has left out, before any restart would load it.
+void check_adoption(Recorder& recorder, const StoreLog& log, const Where& where) {
+    if (!log.back()->adoption) {
+        return;
+    }
+    if (const auto state = cfs::load(fold(log).image); !state) {
+        recorder.report(
+            {"file-history", "S19",
+             std::string("an adoption has stored no state: ") + to_string(state.error()), where});
+    }
+}
+
+}  // namespace
 
 void StoreHost::Held::follow(const cfs::Batch& batch) {
     promise = batch.promise ? batch.promise->epoch : promise;
@@ -87,6 +104,7 @@ std::optional<StoreDisk::Answer> StoreHost::settle(Instant now) {
         if (failed != nullptr) {
             backlog_->committed(now, totem::Unexpected{failed->error});
         } else {
+            check_adoption(*recorder_, disk_.log(), {now, node_, 0});
             backlog_->committed(now, cfs::Store::Committed{std::get<cfs::Stored>(*ended).backup});
         }
         run(now);
