@@ -34,7 +34,11 @@ bool lets_writers_wait(const cfs::Status& status) {
 
 }  // namespace
 
-void FileReplies::on(const Failed& event) { daemons_[event.where.node] = {false, event.where.at}; }
+// cfsd's waiting writes outlive totemd, and so does a jump of their clock.
+void FileReplies::on(const Failed& event) {
+    daemons_[event.where.node].runs = false;
+    daemons_[event.where.node].without_quorum = event.where.at;
+}
 
 void FileReplies::on(const QuorumView& event) {
     daemons_[event.where.node].without_quorum =

@@ -24,7 +24,10 @@ class FileReplies : public Checker {
           replicas_(nodes) {}
 
     using Checker::on;
-    void on(const Started& event) override { daemons_[event.where.node] = {}; }
+    void on(const Started& event) override {
+        daemons_[event.where.node].runs = true;
+        daemons_[event.where.node].without_quorum.reset();
+    }
     void on(const Failed& event) override;
     void on(const QuorumView& event) override;
     void on(const QuorumInput& event) override;
