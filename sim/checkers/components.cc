@@ -129,8 +129,11 @@ bool Components::too_early(Instant now) const {
 }
 
 void Components::follow_change(Instant at) {
-    // A node that starts behind a one-way cut takes the nodes that it only hears for a corosync.
-    if ((unmet_ & alive_) != 0 && has_one_way_link(graph_)) {
+    // A node that starts behind a one-way cut takes the nodes that it only hears for a corosync,
+    // unless it meets them through others. All nodes first boot within half a second.
+    const bool booting = at < Instant{std::chrono::milliseconds{500}};
+    const NodeMask running = booting ? all_nodes(options_.nodes) : alive_ & ~paused_;
+    if ((unmet_ & alive_) != 0 && has_one_way_link(graph_) && !connects(graph_, running)) {
         retire();
     }
     settled_until_ = since_ == Since::kNothing ? at : settled_until_;
