@@ -34,6 +34,11 @@ void edit_nodes(const fault::EditByHand& edit, std::uint32_t on, ClusterConfig& 
     }
 }
 
+void edit_device(const fault::SetDevice& edit, const Options& options, ClusterConfig& config) {
+    config.device_removed = edit.device == fault::SetDevice::Device::kAbsent;
+    config.device_votes = config.device_removed ? 0 : options.quorum.device_votes;
+}
+
 }  // namespace
 
 change::Layout layout_of(const Options& options, const ClusterConfig& config) {
@@ -266,8 +271,7 @@ bool ConfigEditor::start(Instant now, const Edit& edit) {
         if (const auto* set = edit.fault.as<fault::SetVotes>()) {
             to.votes.give(edit.node, set->votes);
         } else if (const auto* device = edit.fault.as<fault::SetDevice>()) {
-            to.device_removed = device->device == fault::SetDevice::Device::kAbsent;
-            to.device_votes = to.device_removed ? 0 : world_.options.quorum.device_votes;
+            edit_device(*device, world_.options, to);
             request.concerns_all = !to.device_removed;
         } else if (removes) {
             to.listed &= ~target;

@@ -262,15 +262,15 @@ class NoNodeRestarts : public Checker {
 template <typename Planted>
 Schedule smallest_against(const Cluster& cluster) {
     Schedule smallest;
-    EXPECT_FALSE(rc::check("the planted property holds", [&] {
+    const bool holds = rc::check("the planted property holds", [&] {
         const Scenario scenario = scenario_of(1, cluster, *schedules(cluster));
         World world(scenario.options, scenario.schedule);
         world.recorder().add_checker<Planted>();
-        if (world.run().violation) {
-            smallest = scenario.schedule;  // rapidcheck ends with the smallest that fails
-            RC_FAIL("planted");
-        }
-    }));
+        const bool fails = world.run().violation.has_value();
+        smallest = fails ? scenario.schedule : smallest;  // rapidcheck ends with the smallest
+        return !fails;
+    });
+    EXPECT_FALSE(holds);
     return smallest;
 }
 

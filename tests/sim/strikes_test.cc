@@ -147,10 +147,10 @@ TEST(Strikes, AreDrawnOfTheKindsThatTheProfileHas) {
     request.profile = "pause";
     std::set<std::string_view> kinds;
     for (std::uint64_t seed = 1; seed <= 50; ++seed) {
-        for (const Fault& fault : draw_scenario(request, seed).schedule) {
-            if (fault.triggers.size() == 2) {
-                kinds.insert(fault.name());
-            }
+        Schedule second = draw_scenario(request, seed).schedule;
+        std::erase_if(second, [](const Fault& fault) { return fault.triggers.size() != 2; });
+        for (const Fault& fault : second) {
+            kinds.insert(fault.name());
         }
     }
     EXPECT_EQ(kinds, std::set<std::string_view>{"host-pause"});
