@@ -67,9 +67,11 @@ TEST(FaultKinds, AWrongKeyOrValueIsNamed) {
 }
 
 TEST(FaultKinds, OneThatCouldDoNothingIsRefused) {
-    for (const std::string kind : {"write-burst", "change-key", "set-device", "set-token"}) {
+    for (const std::string kind : {"write-burst", "change-key", "set-device"}) {
         EXPECT_NE(error_of("kind = '" + kind + "'").find(kind + " needs "), std::string::npos);
     }
+    EXPECT_NE(error_of("kind = 'set-token'\npercent = 50").find("needs the key nodes"),
+              std::string::npos);
 }
 
 // The first file has a fault of each kind in the form that the first releases wrote.

@@ -156,7 +156,7 @@ TEST(Strikes, AreDrawnOfTheKindsThatTheProfileHas) {
     EXPECT_EQ(kinds, std::set<std::string_view>{"host-pause"});
 }
 
-TEST(Reloads, MoveALinkAndPreferAnotherWithinOneRing) {
+TEST(RingReloads, MoveALinkAndPreferAnotherWithinOneRing) {
     const Seen seen = play(cluster("calm", 2), {{5s, 7s, fault::MoveLink{0b001, 0}},
                                                 {20s, 5s, fault::PreferNetwork{0b011, 1}}});
     EXPECT_TRUE(seen.recoveries.empty());
@@ -164,7 +164,7 @@ TEST(Reloads, MoveALinkAndPreferAnotherWithinOneRing) {
     EXPECT_TRUE(seen.tally.contains("N4"));
 }
 
-TEST(Reloads, LowerTheTimeToExcludeANode) {
+TEST(RingReloads, LowerTheTimeToExcludeANode) {
     const Seen seen = play(cluster("calm"),
                            {{5s, 20s, fault::SetToken{0b111, 50}}, {15s, 8s, fault::Crash{0b100}}});
     ASSERT_FALSE(seen.recoveries.empty());
