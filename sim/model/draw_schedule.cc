@@ -252,6 +252,17 @@ void draw_key_changes(const Options& options, Schedule& schedule) {
     }
 }
 
+void draw_ring_episodes(const Options& options, const Span& span, Schedule& schedule) {
+    if ((find_profile(options.profile)->kinds & kBits<fault::Corrupt>) != 0) {
+        draw_deafness(options, schedule);
+        draw_repeated_pieces(options, span, schedule);
+        draw_token_change(options, span, schedule);
+    }
+    if (options.flood) {
+        draw_flood(options, schedule);
+    }
+}
+
 // The times of faults are multiples of the timeout that excludes a node.
 Span span_of(const Options& options) {
     const bool shipped = options.timers == Timers::kShipped;
@@ -311,14 +322,7 @@ Schedule draw_schedule(const Options& options) {
     if (options.files.on) {
         draw_file_faults(options, schedule);
     }
-    if ((profile.kinds & kBits<fault::Corrupt>) != 0) {
-        draw_deafness(options, schedule);
-        draw_repeated_pieces(options, span, schedule);
-        draw_token_change(options, span, schedule);
-    }
-    if (options.flood) {
-        draw_flood(options, schedule);
-    }
+    draw_ring_episodes(options, span, schedule);
     if (runs_config(options)) {
         if (Draws(options.seed, Purpose::kConfig, 4).chance(400)) {
             draw_quorum_faults(options, schedule);
