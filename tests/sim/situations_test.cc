@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <fstream>
 #include <iterator>
+#include <regex>
 #include <set>
 #include <string>
 
@@ -58,15 +59,17 @@ class Situations : public Checker {
     bool first_lags_ = false;
 };
 
-Request campaign(const std::string& profile, std::uint64_t seeds, const std::string& options) {
+// The campaign of three nodes whose options begin so, with as many seeds as it has.
+Request campaign(const std::string& profile, const std::string& options) {
     std::ifstream file(QUORATE_SOURCE_DIR "/tests/sim/campaigns.txt");
     const std::string rows{std::istreambuf_iterator<char>(file), {}};
-    const std::string row = "\n" + profile + " 3 " + std::to_string(seeds) + " " + options;
-    EXPECT_NE(rows.find(row), std::string::npos) << row;
+    const std::string pattern = "\n" + profile + " 3 ([0-9]+) " + options;
+    std::smatch row;
+    EXPECT_TRUE(std::regex_search(rows, row, std::regex(pattern))) << pattern;
     Request request;
     request.profile = profile;
     request.nodes = 3;
-    request.seeds = seeds;
+    request.seeds = row.empty() ? 0 : std::stoull(row[1]);
     return request;
 }
 
@@ -83,20 +86,20 @@ void expect_reached(const Request& request, std::set<std::string> wanted) {
 }
 
 TEST(Campaigns, ReplaceTheStatusFilesOfHa) {
-    expect_reached(campaign("override-files", 26, "--floor"),
+    expect_reached(campaign("override-files", "--floor"),
                    {"/nodes/host2/lrm_status.tmp.7 -> /nodes/host2/lrm_status",
                     "/ha/manager_status.tmp.7 -> /ha/manager_status"});
 }
 
 TEST(Campaigns, HangTheCfsdThatTimesTheLocks) {
-    Request request = campaign("partial-files", 1, "--seconds 300 --timers short");
+    Request request = campaign("partial-files", "--seconds 300 --timers short");
     request.seconds = 300;
     request.timers = Timers::kShort;
     expect_reached(request, {"a lock expires beside a hanging timekeeper"});
 }
 
 TEST(Campaigns, LetADamagedReplicaRejoinWithinOneEpoch) {
-    expect_reached(campaign("files", 10, "--enforce"),
+    expect_reached(campaign("files", "--enforce"),
                    {"a damaged replica meets one that is behind in its epoch"});
 }
 
