@@ -95,12 +95,13 @@ class Archive(changes.ChangeTest):
         self.assertNotIn("Reusing", printed)
         self.copy(1, NAS)
         self.lab.shell(NAS, "cd /run\n" + "\n".join(UNPACK))
-        return child
+        printed += child.stdout.read()
+        self.assertEqual(child.wait(), 0, printed)
 
     def test_a_node_that_joins_later(self):
         """It takes the place of the node that has made the archive."""
         lab = self.start_with_nas(spare=2)
-        self.assertEqual(self.unpack_while_it_waits().wait(), 0)
+        self.unpack_while_it_waits()
         lab.pvecm(2, "qdevice", "remove")
         lab.pvecm(4, "add", "node2")
         lab.pvecm(1, "leave")
@@ -112,7 +113,7 @@ class Archive(changes.ChangeTest):
 
     def test_a_leaked_archive_is_replaced(self):
         lab = self.start_with_nas()
-        self.assertEqual(self.unpack_while_it_waits().wait(), 0)
+        self.unpack_while_it_waits()
         authority = "certutil -L -d sql:/etc/corosync/%s/nssdb -n 'QNet CA' -a"
         leaked = lab.shell(NAS, authority % "qnetd")
         lab.pvecm(1, "qdevice", "remove")
@@ -120,7 +121,7 @@ class Archive(changes.ChangeTest):
         self.assertIn("Reusing the certificate authority in '/etc/pve/priv/qnetd.tar.gz'", printed)
 
         lab.shell(1, re.search(r"rm -f .*", printed).group() + " " + ARCHIVE)
-        self.assertEqual(self.unpack_while_it_waits(" -force").wait(), 0)
+        self.unpack_while_it_waits(" -force")
         self.assert_votes([1, 2])
         for node, store in (1, "qdevice/net"), (2, "qdevice/net"), (NAS, "qnetd"):
             self.assertNotIn(leaked, lab.shell(node, authority % store))
@@ -163,7 +164,7 @@ class Archive(changes.ChangeTest):
     @harness.long_only
     def test_it_is_killed_after_each_step(self):
         lab = self.start_with_nas()
-        self.assertEqual(self.unpack_while_it_waits().wait(), 0)
+        self.unpack_while_it_waits()
         words = ["qdevice", "setup", "10.99.0.3", "-archive", ARCHIVE]
         for calls, count in ("link", 1), ("/^rename", 1), ("sendto", 3):
             lab.pvecm(1, "qdevice", "remove")
