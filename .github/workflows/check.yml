@@ -4,8 +4,9 @@ on:
   push:
   pull_request:
   schedule:
-    # Weekly, since an update of Debian can break the build without any commit.
+    # Weekly: an update of Debian can break the build without any commit, and fresh seeds can find a bug.
     - cron: "17 4 * * 1"
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -23,3 +24,37 @@ jobs:
         run: apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -y dist-upgrade
       - uses: actions/checkout@v5
       - run: ./check --fast
+      - run: ./check --only few-seeds
+
+  fresh-seeds:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    container: debian:12
+    steps:
+      - uses: actions/checkout@v5
+      - name: Build the simulator
+        run: |
+          packaging/need build
+          cmake -B build
+          cmake --build build -j"$(packaging/compilers)" --target totem-sim
+      - run: .ci/fresh-seeds build/failed-seeds 5
+        # Less than the job's six hours, so that the files are still kept.
+        timeout-minutes: 300
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: failed-seeds
+          path: build/failed-seeds
+
+  searches:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    container: debian:12
+    steps:
+      - uses: actions/checkout@v5
+      - run: ./check --only searches
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: failed-searches
+          path: build/Testing/Temporary/LastTest*.log

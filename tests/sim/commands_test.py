@@ -7,7 +7,7 @@ import re
 import subprocess
 import unittest
 
-from simulator import PROGRAM, SOURCE, SimulatorTest, conf, with_device
+from simulator import BUILD, PROGRAM, SOURCE, SimulatorTest, conf, with_device
 
 SCENARIO = """
 title = "one node is cut off"
@@ -383,6 +383,18 @@ class Output(SimulatorTest):
                 ("plan --nodes 3 --preflight links.json", "excludes"),
                 ("run --report page.html", "needs a written scenario")):
             self.refused(command, error)
+
+
+class FreshSeeds(SimulatorTest):
+    def test_only_the_output_of_a_campaign_that_fails_is_kept(self):
+        self.write("campaigns", "# two\nno-such-profile 3 1\ncalm 3 2 --enforce --seconds 10 --floor S3=100\n")
+        done = subprocess.run([os.path.join(SOURCE, ".ci", "fresh-seeds"), "failed", "2", "700", "campaigns"],
+                              cwd=self.directory, env=dict(os.environ, QUORATE_BUILD=BUILD), text=True,
+                              capture_output=True, timeout=3600)
+        self.assertEqual(done.returncode, 1, done.stdout + done.stderr)
+        self.assertRegex(done.stdout, r"(?s)-- calm, 3 nodes\n.*700 to 703.*seeds 4, ")
+        self.assertEqual(os.listdir(os.path.join(self.directory, "failed")), ["1-no-such-profile.log"])
+        self.assertIn("--faults", self.read("failed/1-no-such-profile.log"))
 
 
 if __name__ == "__main__":
