@@ -5,7 +5,9 @@ membership and loses nothing, the log names it, and the repaired network is used
 
 import itertools
 import json
+import os
 import re
+import sys
 import time
 import unittest
 
@@ -13,6 +15,9 @@ import files
 import harness
 from harness import long_only, wait_for
 from traffic import Traffic
+
+sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
+import shown  # noqa: E402
 
 NODES = (1, 2, 3)
 PAIRS = list(itertools.permutations(NODES, 2))
@@ -218,6 +223,44 @@ class Files(NetworksTest):
         self.begin(lambda text: re.sub(r" *ring1_addr: .*\n", "", text), transport="udp",
                    totem="rrp_mode: passive\nsecauth: off\n" + rings)
         self.cut(0)
+        self.end()
+
+
+class Manual(NetworksTest):
+    """The file that the manual shows for RRP, word for word."""
+
+    GROUPS = ("239.192.0.1", "239.192.1.1")
+
+    def count_multicasts(self, node):
+        """Counts those that arrive on each network with the manual's ports, and are too long for heartbeats."""
+        rules = "".join("add rule ip rrp in iifname eth%d ip daddr %s udp sport 5404 udp dport 5405 "
+                        "ip saddr != %s meta length > 1000 counter;"
+                        % (network, group, self.lab.address(node, network))
+                        for network, group in enumerate(self.GROUPS))
+        self.lab.run(node, "nft", "add table ip rrp; add chain ip rrp in { type filter hook input priority 0; };"
+                     + rules)
+
+    def multicasts(self, node):
+        return [int(count) for count in re.findall(r"packets (\d+)", self.lab.run(node, "nft", "list table ip rrp"))]
+
+    def wait_multicasts(self, *networks):
+        before = {node: self.multicasts(node) for node in NODES}
+        for node, network in itertools.product(NODES, networks):
+            wait_for("node %d receives messages by multicast on network %d" % (node, network),
+                     lambda: self.multicasts(node)[network] > before[node][network] + 200, 60)
+
+    def test_both_rings_carry_frames_and_either_may_fail(self):
+        [(_, text)] = shown.BLOCK.findall(shown.sections(shown.read("docs/admin/networks.md"))["RRP"])
+        self.begin(lambda _: text, secauth=True)
+        for node in NODES:
+            self.count_multicasts(node)
+        self.wait_multicasts(0, 1)
+        for network in (0, 1):
+            self.on(network, "blackout")
+            self.wait_network(network, DEAD)
+            self.wait_multicasts(1 - network)
+            self.recover()
+            self.wait_multicasts(0, 1)
         self.end()
 
 
