@@ -34,6 +34,7 @@ OTHERWISE = {
     "./quickstart": (QUICKSTART_TEST, "./quickstart >/dev/null"),
     "./quickstart --local": ("tests/e2e/local_cluster_test.py", '"quickstart", "--local"'),
     "./check --only e2e_load": ("tests/e2e/CMakeLists.txt", "quorate_lab_test(e2e_load "),
+    "./check --only e2e_networks": ("tests/e2e/CMakeLists.txt", "quorate_lab_test(e2e_networks "),
     "./check --only e2e_ring": ("tests/e2e/CMakeLists.txt", "quorate_lab_test(e2e_ring "),
     "pvecm sleep": ("tests/e2e/sleep_lab.py", 'pvecm(node, "sleep", "-yes")'),
     "totemctl cfg -s": ("tests/e2e/knet_cluster_test.py", '"totemctl", "cfg", "-s"'),
