@@ -183,15 +183,17 @@ class Services::HostDoor final : public group::Door {
     void on_host_reply(std::uint32_t token, std::uint32_t error, group::Outbox& out) override {
         Services& s = services_;
         if (s.voting_ && s.new_options_) {
-            s.voting_->service.reconfigure(*s.new_options_, out);
+            s.voting_->service.reconfigure(*s.new_options_, out, s.reload_cause_);
             s.new_options_.reset();
-            s.reset_due_ = std::exchange(s.override_ends_, false) || s.reset_due_;
+            if (std::exchange(s.override_ends_, false)) {
+                s.voting_->service.give_up_override(out);
+            }
         }
         if (std::exchange(s.former_due_, false)) {
             s.voting_->service.set_former_votes(s.former_votes_, out);
         }
         if (std::exchange(s.reset_due_, false)) {
-            s.voting_->service.give_up_override(out);
+            s.voting_->service.expect_listed_votes(out);
         }
         if (s.watcher_->cancel_wait_for_all) {
             // Setting a key to the value that it has notifies no tracker.
@@ -401,11 +403,13 @@ bool Services::owes_step() const {
 void Services::reload(const Configuration* fresh, std::uint32_t error) {
     map_.set_internal("config.totemconfig_reload_in_progress", CmapValue::u8(1));
     map_.set_internal("config.reload_in_progress", CmapValue::u8(1));
+    using votequorum::ReloadCause;
+    const bool commanded = cfg_.take_reload_command();
     if (fresh != nullptr) {
         replace_keys(*fresh);
         cmap_.set_facts(cluster_facts(*fresh));
         cfg_.set_facts(cluster_facts(*fresh));
-        change_votes(*fresh);
+        change_votes(*fresh, commanded ? ReloadCause::kCommand : ReloadCause::kAutomatic);
         reloaded_ = true;
         shown_votes_.reset();
     }

@@ -84,7 +84,9 @@ class Services {
     void reload(const Configuration* fresh, std::uint32_t error);
 
     // Only the quorum options of a reload. Takes a HostReply step.
-    void change_votes(const Configuration& configuration) {
+    void change_votes(const Configuration& configuration,
+                      votequorum::ReloadCause cause = votequorum::ReloadCause::kCommand) {
+        reload_cause_ = cause;
         new_options_ = votes() ? std::optional(vote_options(configuration)) : std::nullopt;
     }
 
@@ -149,6 +151,7 @@ class Services {
     std::optional<votequorum::Options> new_options_;  // for the next HostReply step
     std::optional<group::KeyName> new_key_;           // likewise
     bool counters_due_ = false;                       // likewise
+    votequorum::ReloadCause reload_cause_{};          // likewise
     bool override_ends_ = false;                      // likewise
     bool reset_due_ = false;                          // likewise
     std::optional<votequorum::FormerVotes::Table> former_votes_;

@@ -104,6 +104,7 @@ totem::Result<change::Observation, std::string> observe(Context& context,
         .sealed = running.totem.secauth,
         .device_voting = (view->sums.flags & totemctl::kDeviceCastsVote) != 0,
         .lowered_to = lowered ? view->sums.highest_expected : 0,
+        .expected = view->sums.highest_expected,
         .auto_tie_breaker = (view->sums.flags & totemctl::kAutoTieBreaker) != 0};
     if (files.is_object() && files.contains("epoch_votes")) {
         seen.epoch_votes = files.value("override", false) ? 0 : files.value("epoch_votes", 0U);

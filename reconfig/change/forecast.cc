@@ -20,7 +20,7 @@ votequorum::Options options_of(const Layout& layout, const Observation& seen, No
                                 .wait_for_all = seen.wait_for_all,
                                 .listed = layout.ids()};
     // A change may rely only on a tie that the replicas win too.
-    if (seen.auto_tie_breaker && layout.expected() % 2 == 0) {
+    if (seen.auto_tie_breaker && layout.expected() % 2 == 0 && layout.node_votes() % 2 == 0) {
         options.tie_breaker = {votequorum::TieBreaker::Kind::kList, {layout.tie_break_node()}};
     }
     if (layout.device_votes != 0) {
@@ -70,7 +70,7 @@ Forecast forecast(const Layout& from, const Layout& to, const Observation& seen,
     if (stay.empty()) {
         return Forecast::kTooFewVotes;
     }
-    // The reload replaces the expected votes, so it does not matter how the members got quorum.
+    // The reload sets the expected votes, so it does not matter how the members got quorum.
     Ballot ballot = overridden_ballot(from, seen, stay.front(), seen.online(from.ids()));
     ballot.reconfigure(options_of(to, seen, stay.front()));
     if (ballot.options().tie_breaker.on() && seen.lowered_to == 0) {
@@ -79,7 +79,9 @@ Forecast forecast(const Layout& from, const Layout& to, const Observation& seen,
     for (const NodeId id : stay) {
         ballot.set_votes(id, to.nodes.at(id).votes);
     }
-    ballot.set_expected(ballot.expected_by_file());
+    // An automatic reload lowers them no further than to the listed votes.
+    const auto least = std::min(seen.expected, to.node_votes() + to.device_votes);
+    ballot.set_expected(std::max(ballot.expected_by_file(), static_cast<std::uint32_t>(least)));
     ballot.decide(Ballot::Gain::kAllowed);
     form_ring(ballot, to, members_with(to, seen, joining));
     if (ballot.quorate()) {

@@ -29,6 +29,7 @@ struct Observation {
     bool sealed = true;            // only then can members fetch a file
     bool device_voting = false;    // the quorum device votes for this ring
     std::uint32_t lowered_to = 0;  // the expected votes of an override; 0 if there is none
+    std::uint64_t expected = 0;    // the expected votes in force
     // The options with which votequorum was started, since a reload does not change them.
     std::optional<bool> wait_for_all = {};  // absent: it follows two_node
     bool auto_tie_breaker = false;

@@ -60,6 +60,7 @@ Reconciler::Reconciler(Setup setup, Origin stored, std::uint64_t seed)
 
 void Reconciler::reconfigure(Setup setup) {
     if (setup.text != setup_.text) {
+        reloaded_ = !setup_.text.empty();
         fetcher_ = {};
         unlisted_.clear();
     }
@@ -208,7 +209,7 @@ bool Reconciler::withholds(NodeId to) const {
 Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     follow_ring(now, ring);
     file_.follow(now, setup_, ring, peers_);
-    out.resets_expected = waits_in_vain(ring);
+    reset_expected(ring, out);
     finish_start(now);
     forget_unlisted(now);
     const Assessment assessment(now, setup_, file_, peers_);
@@ -254,13 +255,17 @@ void Reconciler::follow_ring(Instant now, const RingState& ring) {
 }
 
 // Members pass on the expected votes of a file that none of them runs any more. With all listed
-// nodes here on one confirmed file, nobody can bring those votes.
-bool Reconciler::waits_in_vain(const RingState& ring) const {
-    return ring.quorum == Quorum::kNone && ring.expects_more && standing().is_confirmed() &&
-           std::ranges::all_of(peers_, [this](const Peers::value_type& entry) {
-               const Peer& peer = entry.second;
-               return peer.current() && peer.standing && peer.standing->file == standing().file;
-           });
+// nodes here on one confirmed file, nobody can bring those votes. A quorate ring keeps them until
+// the next file, since an administrator may have set them.
+void Reconciler::reset_expected(const RingState& ring, Effects& out) {
+    const auto runs_ours = [this](const Peers::value_type& entry) {
+        const Peer& peer = entry.second;
+        return peer.current() && peer.standing && peer.standing->file == standing().file;
+    };
+    if (standing().is_confirmed() && std::ranges::all_of(peers_, runs_ours)) {
+        const bool wanted = std::exchange(reloaded_, false) || ring.quorum == Quorum::kNone;
+        out.resets_expected = wanted && ring.expects_more;
+    }
 }
 
 void Reconciler::finish_start(Instant now) {

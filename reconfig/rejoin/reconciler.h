@@ -110,7 +110,7 @@ class Reconciler {
     [[nodiscard]] std::optional<Instant> asked_at(Instant now, std::uint64_t echo) const;
     [[nodiscard]] Standing standing_for(NodeId node) const;
     void follow_ring(Instant now, const RingState& ring);
-    [[nodiscard]] bool waits_in_vain(const RingState& ring) const;
+    void reset_expected(const RingState& ring, Effects& out);
     void finish_start(Instant now);
     [[nodiscard]] std::optional<Notice> fetch(Instant now, const Assessment& assessment,
                                               Effects& out);
@@ -133,6 +133,7 @@ class Reconciler {
 
     std::optional<votequorum::FormerVotes::Table> former_votes_;
     bool booted_ = false;
+    bool reloaded_ = false;  // since all listed nodes were last members on one confirmed file
     bool answered_ = false;
     bool met_others_ = false;
     bool started_ = false;  // until then no frame passes

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "totem/core/votes.h"
+#include "votequorum/core/vote_reset.h"
 
 namespace reconfig::rejoin {
 
@@ -52,8 +53,7 @@ RingState ring_state_of(const Setup& setup, const RingServices& services) {
     const votequorum::Ballot* ballot = services.ballot;
     ring.quorum = quorum_of(ballot != nullptr ? votes_by_ballot(setup, *ballot)
                                               : votes_without_provider(setup, ring));
-    ring.expects_more =
-        ballot != nullptr && ballot->self().expected_votes > ballot->options().expected_votes;
+    ring.expects_more = ballot != nullptr && votequorum::expects_unlisted_votes(*ballot);
     ring.device_votes =
         ballot != nullptr && (ballot->device_flags(setup.self) & votequorum::kFlagDeviceVotes) != 0;
     return ring;

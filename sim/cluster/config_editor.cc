@@ -123,6 +123,7 @@ change::Observation ConfigEditor::observe(std::uint32_t index) const {
         .sealed = world_.options.sends_config,
         .device_voting = ring.device_votes,
         .lowered_to = expected < ballot.options().expected_votes ? expected : 0,
+        .expected = expected,
         .wait_for_all = ballot.options().wait_for_all,
         .auto_tie_breaker = ballot.options().tie_breaker.on()};
     const cfs::Replica* replica = found.files() != nullptr ? found.files()->replica() : nullptr;

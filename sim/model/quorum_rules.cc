@@ -22,8 +22,8 @@ std::uint32_t expected_by_file(const Options& options, const ClusterConfig& conf
 }
 
 bool breaks_ties(const Options& options, const ClusterConfig& config) {
-    return options.quorum.tie_breaker.on() &&
-           (expected_by_file(options, config) % 2 == 0 || waits_for_all(options));
+    const bool even = expected_by_file(options, config) % 2 == 0 && config.total() % 2 == 0;
+    return options.quorum.tie_breaker.on() && (even || waits_for_all(options));
 }
 
 bool either_of_two(const Options& options, const ClusterConfig& config) {
@@ -61,7 +61,8 @@ std::optional<std::string> quorum_options_error(const Options& options) {
         return "a device cannot be combined with two_node, last_man_standing, auto_tie_breaker "
                "or allow_downscale";
     }
-    if (last_man && quorum.tie_breaker.on() && !breaks_ties(options, config)) {
+    if (last_man && quorum.tie_breaker.on() && !waits_for_all(options) &&
+        expected_by_file(options, config) % 2 == 1) {
         return "last_man_standing with auto_tie_breaker and an odd number of votes needs "
                "wait_for_all";
     }

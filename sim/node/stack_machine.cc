@@ -140,14 +140,14 @@ void StackMachine::run(HostCommand command, totem::group::Outbox& out) {
             cfg_.change_key(key_, out);
             return;
         case HostCommand::kResetExpected:
-            votes_.give_up_override(out);
+            votes_.expect_listed_votes(out);
             return;
         case HostCommand::kSetFormerVotes:
             votes_.set_former_votes(files_->former_votes, out);
             return;
         case HostCommand::kAskAllToReload:
             // Without room it is not asked again, and the nodes fetch the file or ask later.
-            static_cast<void>(cfg_.send_reload(0, out));
+            static_cast<void>(cfg_.send_reload(0, out, true));
             return;
         case HostCommand::kCancelWait:
             TOTEM_CHECK(votes_.cancel_wait_for_all(out) == votequorum::Outcome::kSent);

@@ -43,7 +43,7 @@ class TestNode final : public votequorum::QuorumListener {
     TestNode& operator=(const TestNode&) = delete;
     TestNode(TestNode&&) = delete;
     TestNode& operator=(TestNode&&) = delete;
-    ~TestNode() override = default;
+    ~TestNode() override { EXPECT_EQ(votes.ballot().broken_invariant(), std::nullopt); }
 
     void on_membership(const votequorum::MembershipChange& change,
                        totem::group::Outbox& /*outbox*/) override {

@@ -167,7 +167,8 @@ TEST_F(ExpectedVotes, AReloadEndsWhatAnOldFileMadeAllExpect) {
     EXPECT_FALSE(cluster.quorate({1, 2, 3}));
     EXPECT_FALSE(cluster.quorate({1, 2}));
     auto& node = cluster.at(1);
-    node.votes.reconfigure(node.votes.ballot().options(), node.out);
+    node.votes.reconfigure(node.votes.ballot().options(), node.out,
+                           votequorum::ReloadCause::kCommand);
     cluster.settle(ids({1, 2}));
     EXPECT_EQ(numbers(node), (Numbers{true, 3, 3, 2, 2}));
 }

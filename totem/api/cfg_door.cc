@@ -44,6 +44,10 @@ enum Reply : std::uint32_t {
     kNodeStatusReply = 16,
 };
 
+// cfsd's mark on a reload, in the padding of the request's header.
+constexpr std::size_t kAutomaticOffset = 12;
+constexpr std::uint32_t kAutomatic = 0x6F747561;
+
 constexpr std::uint32_t kRegardless = 1;
 constexpr std::uint32_t kImmediate = 2;
 
@@ -147,7 +151,7 @@ void CfgDoor::answer(ConnectionId connection, std::uint32_t id, const StructRead
         case kReplyToShutdown:
             return reply_to_shutdown(connection, request.u32(16), out);
         case kReload:
-            return reload(connection, out);
+            return reload(connection, request.u32(kAutomaticOffset) == kAutomatic, out);
         case kReopenLogs:
             return reopen_logs(connection, out);
         case kTrackStart:
@@ -335,8 +339,8 @@ void CfgDoor::kill_node(ConnectionId connection, const StructReader& request, Ou
     out.send(bare_reply(connection, kKillNodeReply, error));
 }
 
-void CfgDoor::reload(ConnectionId connection, Outbox& out) {
-    if (!service_.send_reload(static_cast<std::uint32_t>(connection), out)) {
+void CfgDoor::reload(ConnectionId connection, bool automatic, Outbox& out) {
+    if (!service_.send_reload(static_cast<std::uint32_t>(connection), out, automatic)) {
         out.send(bare_reply(connection, kReloadReply, CsError::kTryAgain));
     }
 }

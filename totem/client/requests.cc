@@ -138,7 +138,13 @@ Bytes cmap_track_delete(std::uint64_t handle) {
 }
 
 Bytes cfg_local_get() { return request(6, kRequestHeaderBytes); }
-Bytes cfg_reload() { return request(7, kRequestHeaderBytes); }
+
+// The mark "auto" stands in the header's padding, which corosync ignores.
+Bytes cfg_reload() {
+    Bytes bytes = request(7, kRequestHeaderBytes);
+    set_field(bytes, 12, std::uint32_t{0x6F747561});
+    return bytes;
+}
 
 Bytes cfg_kill_node(NodeId node, std::string_view reason) {
     TOTEM_CHECK(reason.size() <= kKeyMax);

@@ -45,8 +45,11 @@ std::uint64_t expected_votes(const ClusterConfig& config) {
 }
 
 // The larger part of an odd number of votes is quorate without the node that breaks ties.
+// The listed votes count too: they are expected once all nodes have met, whatever the file says.
 bool needs_wait_for_all(const ClusterConfig& config) {
-    return expected_votes(config) % 2 == 1 && !effective_wait_for_all(config.quorum);
+    const bool odd = expected_votes(config) % 2 == 1 ||
+                     (!config.nodes_are_members && node_votes(config) % 2 == 1);
+    return odd && !effective_wait_for_all(config.quorum);
 }
 
 // The ids up to the first word that is none, as corosync reads them.
@@ -217,7 +220,7 @@ void Checker::check_tie_breaker() {
     if (!needs_wait_for_all(config_)) {
         return;
     }
-    if (quorum_.last_man_standing) {
+    if (quorum_.last_man_standing && expected_votes(config_) % 2 == 1) {
         wrong(
             "auto_tie_breaker",
             "configuration error: auto_tie_breaker & last_man_standing not available in odd sized "

@@ -26,6 +26,10 @@ constexpr std::size_t kKillBytes = 288;
 constexpr std::size_t kReasonOffset = 24;
 constexpr std::size_t kReasonMax = 256;
 constexpr std::size_t kReloadBytes = 32;
+// Ours, in padding that other senders leave at 0: this bit, and for an administrator's reload the
+// low bits of the ring's number.
+constexpr std::size_t kReloadMarkOffset = 20;
+constexpr std::uint32_t kReloadMarked = 1U << 31U;
 // u32 version @16, u32 sends @20, u32 next @24, u32 whether there is a next @28
 constexpr std::size_t kKeysBytes = 32;
 constexpr std::uint32_t kKeysVersion = 1;
@@ -70,10 +74,11 @@ bool CfgService::send_kill(NodeId victim, std::string_view reason, Outbox& out) 
     return multicast(kKillNode, message, Guarantee::kSafe, out);
 }
 
-bool CfgService::send_reload(std::uint64_t asker, Outbox& out) {
+bool CfgService::send_reload(std::uint64_t asker, Outbox& out, bool automatic) {
     std::array<std::byte, kReloadBytes> message{};
     StructWriter writer(message);
     writer.u32(16, raw(facts_.self));
+    writer.u32(kReloadMarkOffset, automatic ? kReloadMarked : ring_mark_);
     // Where peers put a pointer of their own, which nobody else looks at.
     writer.u64(24, asker);
     // corosync delivers a safe message at once. If the reload changes knet's key, it would use the
@@ -220,7 +225,10 @@ void CfgService::report_waiting(Outbox& out) {
 // ---------------------------------------------------------------------------------------
 
 void CfgService::on_configuration(const Configuration& change, Outbox& /*out*/) {
+    reload_commanded_ = false;
+    ring_mark_ = 0;
     if (change.kind == Configuration::Kind::kRegular) {
+        ring_mark_ = kReloadMarked | static_cast<std::uint32_t>(change.ring.seq);
         members_ = change.members;
         if (rotation_) {
             rotation_->on_ring(members_);
@@ -299,6 +307,8 @@ void CfgService::on_reload(NodeId sender, const StructReader& message, Outbox& o
     notice.kind = Notice::Kind::kReloadRequested;
     notice.node = sender;
     out.notice(std::move(notice));
+    const std::uint32_t mark = message.u32(kReloadMarkOffset);
+    reload_commanded_ = reload_commanded_ || (ring_mark_ != 0 && (mark == 0 || mark == ring_mark_));
     ++last_token_;
     if (sender == facts_.self && observer_ != nullptr) {
         observer_->on_own_reload(message.u64(24), last_token_);
@@ -311,7 +321,7 @@ std::uint64_t CfgService::state_hash() const {
     for (const NodeId node : members_) {
         hash.add(node);
     }
-    hash.add(std::uint64_t{last_token_});
+    hash.add(std::uint64_t{last_token_}).add(reload_commanded_ ? 1U : 0U);
     hash.add(std::uint64_t{shutdown_to_send_}).add(std::uint64_t{shutting_down_});
     if (rotation_) {
         hash.add(rotation_->state_hash());

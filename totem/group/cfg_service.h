@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "totem/group/facts.h"
@@ -45,8 +46,11 @@ class CfgService final : public Service {
 
     // Both false without room: nothing was queued.
     [[nodiscard]] bool send_kill(NodeId victim, std::string_view reason, Outbox& out);
-    // `asker` comes back in on_own_reload().
-    [[nodiscard]] bool send_reload(std::uint64_t asker, Outbox& out);
+    // `asker` comes back in on_own_reload(). `automatic`: no administrator has asked for it.
+    [[nodiscard]] bool send_reload(std::uint64_t asker, Outbox& out, bool automatic = false);
+    // For the host, once it has read the file: whether an administrator has asked for that in the
+    // current ring.
+    [[nodiscard]] bool take_reload_command() { return std::exchange(reload_commanded_, false); }
     // Tells everybody and stops this node when its own announcement is delivered. Never refused.
     void shut_down(Outbox& out);
     // The host shall open its log files again and answer to the token.
@@ -91,6 +95,8 @@ class CfgService final : public Service {
     ClusterFacts facts_;
     CfgObserver* observer_ = nullptr;
     std::vector<NodeId> members_;
+    std::uint32_t ring_mark_ = 0;  // of a reload that is commanded in the current ring
+    bool reload_commanded_ = false;
     // A host request of token 0 expects no answer.
     std::uint32_t last_token_ = 0;
     bool shutdown_to_send_ = false;

@@ -18,6 +18,7 @@
 #include "totem/group/state_hash.h"
 #include "votequorum/core/arithmetic.h"
 #include "votequorum/core/former_votes.h"
+#include "votequorum/core/lowering.h"
 #include "votequorum/core/messages.h"
 #include "votequorum/core/options.h"
 
@@ -131,13 +132,20 @@ class Ballot {
     [[nodiscard]] bool may_expect(std::uint32_t expected) const;
     [[nodiscard]] bool may_set_votes(totem::NodeId node, std::uint32_t votes) const;
 
+    // This node is about to ask the ring for fewer expected votes.
+    void check_request(const Lowering& lowering) { lowerings_.on_request(*this, lowering); }
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
+        return lowerings_.broken_invariant();
+    }
+
     void hash(totem::group::StateHash& hasher) const;
 
   private:
     [[nodiscard]] bool counts(totem::NodeId node, const Voter& voter) const;
     void take_over(const Nodeinfo& record);
     void heed_quorate(std::uint32_t expected);
-    void change_expected(std::uint32_t expected);
+    void change_expected(std::uint32_t expected, Reason reason);
+    void name_reason(std::uint32_t expected, Reason reason);
     void expect_of_members(std::uint32_t expected);
     void expect_everybody();
     void raise_expected(Verdict& verdict);
@@ -170,6 +178,7 @@ class Ballot {
     bool allow_decrease_ = false;  // the threshold may fall at the next decide()
     // A quorate peer is on this ring; until the next decide() that allows a gain.
     bool heard_quorate_ = false;
+    LoweringCheck lowerings_;
 };
 
 }  // namespace votequorum

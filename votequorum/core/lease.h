@@ -35,6 +35,9 @@ class Lease {
     [[nodiscard]] totem::Instant end() const;
     // The members whose grant is valid, and this node.
     [[nodiscard]] std::size_t supporters(totem::Instant now) const;
+    [[nodiscard]] bool all_valid(totem::Instant now) const {
+        return supporters(now) > grants_.size();
+    }
     // Whether this node's own votes would make a ring of one quorate.
     [[nodiscard]] bool quorate_alone() const;
     // The quorum that `nodes` (ascending) would have alone, with the grants of each other.

@@ -42,6 +42,14 @@ struct Options {
     // The votes that the node list gives each node.
     std::map<totem::NodeId, std::uint32_t> listed_votes{};
 
+    // The votes of the listed nodes and their device. 0 without a list.
+    [[nodiscard]] std::uint32_t listed_total() const {
+        std::uint32_t total = device && !listed_votes.empty() ? device->votes : 0;
+        for (const auto& [node, listed_with] : listed_votes) {
+            total += listed_with;
+        }
+        return total;
+    }
     [[nodiscard]] bool waits_for_all() const { return wait_for_all.value_or(two_node); }
     // Quorum always takes a majority of all nodes' votes.
     [[nodiscard]] bool plain_majority() const {

@@ -48,6 +48,7 @@ void VoteQuorum::on_configuration(const Configuration& change, Outbox& out) {
     // A transitional configuration is a part of the members before it.
     somebody_went_ = somebody_went_ || change.members.size() < members_.size();
     window_ends_.reset();
+    reset_.on_ring_change();
     ring_ = change.ring;
     members_ = change.members;
     if (change.kind == Configuration::Kind::kTransitional) {
@@ -225,7 +226,7 @@ void VoteQuorum::on_nodeinfo(NodeId sender, const FrameRef& message, Outbox& out
     }
     scale_down(out);
     decide(Report::kChanges, out);
-    if (lowering_waits_) {
+    if (reset_.waits()) {
         send_due(out);
     }
 }
@@ -308,7 +309,7 @@ void VoteQuorum::apply_deferred(Outbox& out) {
 Nodeinfo VoteQuorum::own_record() const {
     const bool reloaded = pending_.any_from(Origin::kReload);  // and that command arrives first
     Nodeinfo record{ballot_.options().self, own_votes_,
-                    reloaded ? ballot_.expected_by_file() : ballot_.self().expected_votes, 0};
+                    reloaded ? reset_.target(ballot_) : ballot_.self().expected_votes, 0};
     record.flags |= ballot_.quorate() || ballot_.suspended() ? kFlagQuorate : 0;
     record.flags |= ballot_.waiting_for_all() ? kFlagWaitingForAll : 0;
     record.flags |= rings_ <= 1 ? kFlagFirst : 0;
@@ -335,7 +336,9 @@ Outcome VoteQuorum::multicast_command(const Reconfigure& command, Origin origin,
 
 // A file holds in every ring. An administrator's command was meant for the members of one.
 void VoteQuorum::handle_dropped_commands(Outbox& out) {
-    expected_due_ = expected_due_ || pending_.any_from(Origin::kReload);
+    if (pending_.any_from(Origin::kReload)) {
+        reset_.repeat();
+    }
     if (pending_.any_from(Origin::kAdministrator)) {
         Notice notice;
         notice.kind = Notice::Kind::kCommandDropped;
@@ -356,23 +359,21 @@ bool VoteQuorum::multicast_own_record(Outbox& out) {
 // Records wait for the end of a synchronisation, which brings the same and may change it.
 void VoteQuorum::send_due(Outbox& out) {
     const bool settled = phase_ == Phase::kSettled;
-    resume_lowering();
+    if (settled) {
+        reset_.resume(ballot_);
+    }
     // Between the two messages, new votes and the old sum must neither give quorum nor take it.
     const std::uint32_t before = ballot_.self().expected_votes;
-    const std::uint32_t after = ballot_.expected_by_file();
+    const std::uint32_t after = reset_.target(ballot_);
     const bool expected_first =
-        expected_due_ && (ballot_.quorate() ? after < before : after > before);
-    const auto send_expected = [&] {
-        const Reconfigure command{ballot_.options().self, after,
-                                  Reconfigure::Parameter::kExpectedVotes};
-        expected_due_ = multicast_command(command, Origin::kReload, out) != Outcome::kSent;
-        return !expected_due_;
-    };
-    if (settled && (!expected_first || send_expected()) && record_due_ &&
+        reset_.due() && (ballot_.quorate() ? after < before : after > before);
+    if (settled && (!expected_first || send_expected(out)) && record_due_ &&
         multicast_own_record(out)) {
         record_due_ = false;
         // Until this record arrives, the old votes raise the expected ones again.
-        expected_due_ = expected_due_ || own_votes_ < ballot_.self().votes;
+        if (own_votes_ < ballot_.self().votes) {
+            reset_.repeat();
+        }
     }
     if (settled && device_due_ && !record_due_ && multicast_device_record(out)) {
         device_due_ = false;
@@ -383,15 +384,15 @@ void VoteQuorum::send_due(Outbox& out) {
                               out)) {
         unregistered_due_.reset();
     }
-    if (settled && expected_due_) {
-        send_expected();
+    if (settled && reset_.due()) {
+        static_cast<void>(send_expected(out));
     }
     plan_wake(out);
 }
 
 void VoteQuorum::plan_wake(Outbox& out) const {
     std::optional<totem::Instant> next = window_ends_;
-    const bool due = record_due_ || device_due_ || unregistered_due_ || expected_due_;
+    const bool due = record_due_ || device_due_ || unregistered_due_ || reset_.due();
     if (due && phase_ == Phase::kSettled) {
         next = totem::earlier(next, out.now() + kRetry);
     }
@@ -415,6 +416,7 @@ Outcome VoteQuorum::set_expected(std::uint32_t expected, Outbox& out) {
     if (expected == 0 || !ballot_.may_expect(expected)) {
         return Outcome::kRefused;
     }
+    ballot_.check_request({Reason::kCommand, expected});
     const Reconfigure command{ballot_.options().self, expected,
                               Reconfigure::Parameter::kExpectedVotes};
     return multicast_command(command, Origin::kAdministrator, out);
@@ -437,7 +439,8 @@ Outcome VoteQuorum::cancel_wait_for_all(Outbox& out) {
     return multicast_command(command, Origin::kAdministrator, out);
 }
 
-void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
+void VoteQuorum::reconfigure(const Options& options, Outbox& out, ReloadCause cause) {
+    const Options before = ballot_.options();
     const bool keeps_expected = keeps_expected_votes(ballot_, options);
     const std::uint32_t device_votes = ballot_.device_votes();
     const bool waited = ballot_.waiting_for_all();
@@ -449,7 +452,7 @@ void VoteQuorum::reconfigure(const Options& options, Outbox& out) {
     device_due_ = device_due_ || ballot_.device_votes() != device_votes;
     restore_own_votes();
     if (!keeps_expected) {
-        restore_expected();
+        restore_expected(before, cause);
     }
     decide(Report::kChanges, out);
     send_due(out);
@@ -478,8 +481,9 @@ std::uint64_t VoteQuorum::state_hash() const {
     hasher.add(static_cast<std::uint64_t>(presence_));
     hasher.add(window_ends_ ? static_cast<std::uint64_t>(window_ends_->time_since_epoch().count())
                             : 0);
-    hasher.add(record_due_ ? 1U : 0U).add(sent_flags_).add(expected_due_ ? 1U : 0U);
-    pending_.hash(hasher.add(lowering_waits_ ? 1U : 0U));
+    hasher.add(record_due_ ? 1U : 0U).add(sent_flags_);
+    reset_.hash(hasher);
+    pending_.hash(hasher);
     hasher.add(device_due_ ? 1U : 0U).add(unregistered_due_.value_or(""));
     device_.hash(hasher);
     return hasher.value();

@@ -36,6 +36,7 @@
 #include "votequorum/core/lease.h"
 #include "votequorum/core/pending_commands.h"
 #include "votequorum/core/quorum_service.h"
+#include "votequorum/core/vote_reset.h"
 
 namespace votequorum {
 
@@ -108,11 +109,15 @@ class VoteQuorum final : public totem::group::Service {
     [[nodiscard]] Outcome cancel_wait_for_all(totem::group::Outbox& out);
     // The configuration was read again; what differs from what is in force is told to all. Options
     // that count only at start (wait_for_all) are left as they are, and so are lowered expected
-    // votes if the votes of the file are the same.
-    void reconfigure(const Options& options, totem::group::Outbox& out);
-    // This node's votes and the expected votes go back to those of the file. Expected votes are the
-    // ring's, so that ends an override for all its members. Without an override nothing is sent.
+    // votes if the votes of the file are the same. VoteReset says how far they may fall.
+    void reconfigure(const Options& options, totem::group::Outbox& out,
+                     ReloadCause cause = ReloadCause::kAutomatic);
+    // This node's votes and lowered expected votes go back to those of the file. Expected votes are
+    // the ring's, so that ends an override for all members. Without an override nothing is sent.
     void give_up_override(totem::group::Outbox& out);
+    // The host has seen all listed nodes on one confirmed file. If they are still here, the ring
+    // stops expecting votes that none of them has.
+    void expect_listed_votes(totem::group::Outbox& out);
     // See Ballot::set_former_votes().
     void set_former_votes(const std::optional<FormerVotes::Table>& table,
                           totem::group::Outbox& out) {
@@ -172,7 +177,8 @@ class VoteQuorum final : public totem::group::Service {
         quorum_.on_lease_changed(out);
     }
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const override {
-        return lease_.broken_invariant();
+        const auto of_ballot = ballot_.broken_invariant();
+        return of_ballot ? of_ballot : lease_.broken_invariant();
     }
     void on_bound(bool bound, totem::group::Outbox& out) override {
         if (bound != lease_.bound()) {
@@ -239,9 +245,8 @@ class VoteQuorum final : public totem::group::Service {
     void open_window(totem::group::Outbox& out);
     void close_window(totem::group::Outbox& out);
     void restore_own_votes();
-    void restore_expected();
-    [[nodiscard]] bool member_has_old_votes() const;
-    void resume_lowering();
+    void restore_expected(const Options& before, ReloadCause cause);
+    [[nodiscard]] bool send_expected(totem::group::Outbox& out);
     [[nodiscard]] bool counts_by_replaced_file() const;
     void scale_down(totem::group::Outbox& out);
     void tell_of_fewer_votes(std::string_view option, std::uint32_t before,
@@ -289,8 +294,7 @@ class VoteQuorum final : public totem::group::Service {
     bool device_due_ = false;  // the device's record
     std::optional<std::string> unregistered_due_;
     std::uint32_t sent_flags_ = 0;  // of the last record sent
-    bool expected_due_ = false;     // the expected votes of a reloaded file
-    bool lowering_waits_ = false;   // they are fewer, and a member has yet to give up its votes
+    VoteReset reset_;
     PendingCommands pending_;
 
     bool somebody_went_ = false;  // since last_man_standing was applied, or quorum gained

@@ -55,8 +55,16 @@ void VoteQuorum::scale_down(Outbox& out) {
 
 void VoteQuorum::give_up_override(Outbox& out) {
     restore_own_votes();
-    restore_expected();
+    restore_expected(ballot_.options(), ReloadCause::kAutomatic);
     send_due(out);
+}
+
+void VoteQuorum::expect_listed_votes(Outbox& out) {
+    if (phase_ == Phase::kSettled && lease_.all_valid(out.now()) &&
+        !pending_.any_from(PendingCommands::Origin::kReload)) {
+        reset_.on_all_present(ballot_);
+        send_due(out);
+    }
 }
 
 void VoteQuorum::restore_own_votes() {
@@ -67,35 +75,26 @@ void VoteQuorum::restore_own_votes() {
 // Whether a reload has lowered the own votes or raised the expected ones, and its messages have not
 // been delivered yet.
 bool VoteQuorum::counts_by_replaced_file() const {
-    const bool reloading = expected_due_ || pending_.any_from(PendingCommands::Origin::kReload);
+    const bool reloading = reset_.due() || pending_.any_from(PendingCommands::Origin::kReload);
     return ballot_.self().votes > own_votes_ ||
            (reloading && ballot_.expected_by_file() > ballot_.self().expected_votes);
 }
 
-// A member's old votes against the new sum would give it a quorum that neither file gives. So a
-// node that loses no votes itself leaves it to that member to lower the expected ones.
-void VoteQuorum::restore_expected() {
+void VoteQuorum::restore_expected(const Options& before, ReloadCause cause) {
     told_expected_ = ballot_.all_votes();
-    const std::uint32_t before = ballot_.self().expected_votes;
-    lowering_waits_ = ballot_.expected_by_file() < before && own_votes_ >= ballot_.self().votes &&
-                      member_has_old_votes();
-    expected_due_ = !lowering_waits_ && (expected_due_ || ballot_.expected_by_file() != before);
+    reset_.begin(ballot_, before, cause, pending_.any_from(PendingCommands::Origin::kReload));
 }
 
-bool VoteQuorum::member_has_old_votes() const {
-    return std::ranges::any_of(ballot_.options().listed_votes, [this](const auto& listed) {
-        const auto voter = ballot_.voters().find(listed.first);
-        return voter != ballot_.voters().end() && voter->second.state == VoterState::kMember &&
-               voter->second.votes > listed.second;
-    });
-}
-
-// The member may leave the ring before it has loaded the file.
-void VoteQuorum::resume_lowering() {
-    if (lowering_waits_ && phase_ == Phase::kSettled && !member_has_old_votes()) {
-        lowering_waits_ = false;
-        expected_due_ = expected_due_ || ballot_.expected_by_file() < ballot_.self().expected_votes;
+bool VoteQuorum::send_expected(Outbox& out) {
+    if (const auto lowering = reset_.lowering(ballot_)) {
+        ballot_.check_request(*lowering);
     }
+    const Reconfigure command{ballot_.options().self, reset_.target(ballot_),
+                              Reconfigure::Parameter::kExpectedVotes};
+    if (multicast_command(command, PendingCommands::Origin::kReload, out) == Outcome::kSent) {
+        reset_.on_sent();
+    }
+    return !reset_.due();
 }
 
 }  // namespace votequorum

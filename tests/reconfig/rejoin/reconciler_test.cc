@@ -425,6 +425,17 @@ TEST_F(Rejoin, HigherExpectedVotesEndOnlyWhenAllNodesAreThereWithOneFile) {
     EXPECT_FALSE(hosts[1].resets_expected) << "they are those of node 3's file";
 }
 
+TEST_F(Rejoin, AQuorateRingEndsHigherExpectedVotesOnceAllRunTheNextFile) {
+    hosts[1].expects_more = true;
+    load({1, 2}, file(2));
+    hosts[3].installs = false;
+    run(1s);
+    EXPECT_EQ(hosts[1].resets, 0U);
+    load({3}, file(2));
+    run(2s);
+    EXPECT_EQ(hosts[1].resets, 1U);
+}
+
 TEST_F(Rejoin, AMemberThatDropsAnotherLeavesThoseWhoKeepIt) {
     load({3}, file(2, {2, 3}));
     run(100ms);

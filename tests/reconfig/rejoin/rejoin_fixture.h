@@ -41,7 +41,8 @@ struct Host {
     Quorum quorum = Quorum::kNone;
     bool installs = true;
     bool expects_more = false;
-    bool resets_expected = false;
+    bool resets_expected = false;  // in the last step
+    unsigned resets = 0;
     std::vector<Kind> notices;
     std::vector<Fetched> fetched;
 };
@@ -126,6 +127,7 @@ class Rejoin : public ::testing::Test {
         }
         EXPECT_GT(host.core->step(now, state, out), now);
         host.resets_expected = out.resets_expected;
+        host.resets += out.resets_expected ? 1U : 0U;
         sent += out.send.size();
         for (const Outgoing& outgoing : out.send) {
             wire.emplace_back(id, outgoing);

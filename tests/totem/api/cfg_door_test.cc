@@ -221,6 +221,34 @@ TEST_F(CfgDoorTest, ReloadIsAnsweredToTheAskerOnly) {
     EXPECT_TRUE(out.clients.empty());
 }
 
+TEST_F(CfgDoorTest, AReloadIsACommandOnlyInTheRingInWhichAnAdministratorAsked) {
+    totem::Configuration next;
+    next.members = {NodeId{1}};
+    const auto change_ring = [&] {
+        next.ring.seq += 4;
+        service.on_configuration(next, out);
+    };
+    change_ring();
+    request(kA, kReload);
+    deliver_from(NodeId{1});
+    EXPECT_TRUE(service.take_reload_command());
+    EXPECT_FALSE(service.take_reload_command());
+
+    request(kA, Request(7, 16).u32(12, 0x6F747561));
+    deliver_from(NodeId{1});
+    EXPECT_FALSE(service.take_reload_command()) << "cfsd has asked";
+
+    request(kA, kReload);
+    change_ring();
+    deliver_from(NodeId{1});
+    EXPECT_FALSE(service.take_reload_command()) << "delivered in the next ring";
+
+    request(kA, kReload);
+    deliver_from(NodeId{1});
+    change_ring();
+    EXPECT_FALSE(service.take_reload_command()) << "the file is read in the next ring";
+}
+
 TEST_F(CfgDoorTest, AskerOfAReloadMayGo) {
     request(kA, kReload);
     deliver_from(NodeId{1});

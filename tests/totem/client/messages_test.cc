@@ -59,7 +59,7 @@ TEST(ClientRequests, Others) {
     EXPECT_EQ(totem::client::cmap_track_delete(4), bytes_of(Request(8, 24).u64(16, 4)));
     EXPECT_EQ(totem::client::votequorum_track_start(2), bytes_of(Request(3, 32).u32(24, 2)));
     EXPECT_EQ(totem::client::cfg_local_get(), bytes_of(Request(6, 16)));
-    EXPECT_EQ(totem::client::cfg_reload(), bytes_of(Request(7, 16)));
+    EXPECT_EQ(totem::client::cfg_reload(), bytes_of(Request(7, 16).u32(12, 0x6F747561)));
 }
 
 TEST(ClientReplies, Numbers) {

@@ -36,7 +36,11 @@ TEST(EffectiveTieBreaker, NeedsWaitForAllWithOddVotes) {
     EXPECT_EQ(effective_tie_breaker(config).kind, Kind::kLowest);
     config.quorum.wait_for_all = false;
     config.quorum.expected_votes = 4;
-    EXPECT_EQ(effective_tie_breaker(config).kind, Kind::kLowest) << "what is expected counts";
+    EXPECT_EQ(effective_tie_breaker(config).kind, Kind::kNone) << "the listed votes are odd";
+    config = cluster(4, "lowest");
+    EXPECT_EQ(effective_tie_breaker(config).kind, Kind::kLowest);
+    config.quorum.expected_votes = 3;
+    EXPECT_EQ(effective_tie_breaker(config).kind, Kind::kNone) << "the expected votes are odd";
 }
 
 TEST(EffectiveDeviceVotes, StandByAnyOneNodeUnlessGiven) {
