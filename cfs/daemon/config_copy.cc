@@ -73,8 +73,8 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     const std::uint64_t fresh = config_version_of(wanted).value_or(0);
     using Action = InstallVerdict::Action;
     const auto host = there ? std::optional<std::string_view>(*there) : std::nullopt;
-    auto [action, why] =
-        decide_install({text, host, to.last_copy, to.members, to.repair_only}, wanted, present);
+    auto [action, why, committed] = decide_install(
+        {text, host, to.last_copy, to.members, to.repair_only, to.committed}, wanted, present);
     if (action == Action::kKeep || action == Action::kFound) {
         return {.version = version, .problem = {}, .found = action == Action::kFound};
     }
@@ -92,10 +92,9 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
             .problem = unused + why + ". To go back: pvecm config apply " + totem::shell_word(path),
             .retry = wanted.config.has_value()};
     }
-    std::string wrong = to.committed
-                            ? totem::host::save_config_copy(path, totem::host::committed_path(path),
-                                                            text, to.disk_wait)
-                            : "";
+    std::string wrong = committed ? totem::host::save_config_copy(
+                                        path, totem::host::committed_path(path), text, to.disk_wait)
+                                  : "";
     wrong =
         !wrong.empty() ? wrong : totem::host::replace_config_file(path, text, "cfsd", to.disk_wait);
     const bool replaced = wrong.empty();

@@ -23,6 +23,9 @@ class Assessment {
     // newer_file().
     [[nodiscard]] bool stays_out(const std::optional<Notice>& newer, bool met_others) const;
 
+    // Whether it also gives up the quorum that it has.
+    [[nodiscard]] bool gives_up_quorum() const;
+
     // The file that this node is to take (kFetching), or word that it was removed (kRemoved).
     // `unlisted` are further donors, and `avoid` is one that has failed.
     [[nodiscard]] std::optional<Notice> newer_file(const Peers& unlisted,

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "totem/core/hash.h"
+
 namespace reconfig::rejoin {
 
 namespace {
@@ -117,6 +119,16 @@ Confirmed record_of(const Setup& setup, const FileId& file) {
         record.votes[node.id] = node.votes;
     }
     return record;
+}
+
+std::uint64_t votes_digest(const Confirmed& file) {
+    totem::Hasher hasher;
+    for (const auto& [node, votes] : file.votes) {
+        hasher.add(node);
+        hasher.add(std::uint64_t{votes});
+    }
+    hasher.add(std::uint64_t{file.device_votes});
+    return hasher.value() | 1U;
 }
 
 }  // namespace reconfig::rejoin

@@ -43,5 +43,7 @@ struct Candidate {
 [[nodiscard]] totem::Votes share_of(const std::vector<NodeId>& nodes, const Confirmed& file);
 
 [[nodiscard]] Confirmed record_of(const Setup& setup, const FileId& file);
+// Of its node ids and votes, and those of its device. Never 0.
+[[nodiscard]] std::uint64_t votes_digest(const Confirmed& file);
 
 }  // namespace reconfig::rejoin

@@ -18,7 +18,7 @@ constexpr std::size_t kListedBytes = 5;
 constexpr std::size_t kForkBytes = 16;
 constexpr std::size_t kMessageMax = kHeadBytes + kStatusBytes + kStandingBytes +
                                     (4 + kListedBytes) * totem::kProcessorsMax + 1 +
-                                    kForkBytes * kForksMax + totem::kProcessorsMax;
+                                    kForkBytes * kForksMax + 1 + 2 * totem::kProcessorsMax;
 
 constexpr std::uint8_t kFlagManaged = 1;
 constexpr std::uint8_t kFlagStored = 2;
@@ -53,6 +53,23 @@ bool read_text(totem::ByteReader& in, std::size_t most, std::string& text) {
     return true;
 }
 
+// One byte for each listed node.
+void write_subset(totem::ByteWriter& out, const Standing& of, const std::vector<NodeId>& nodes) {
+    for (const NodeId node : of.listed) {
+        out.u8(is_among(nodes, node) ? 1 : 0);
+    }
+}
+
+std::vector<NodeId> read_subset(totem::ByteReader& in, const Standing& of) {
+    std::vector<NodeId> nodes;
+    for (const NodeId node : of.listed) {
+        if (in.u8() != 0) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
+}
+
 void write(totem::ByteWriter& out, const std::optional<Standing>& standing) {
     if (!standing) {
         return;
@@ -79,9 +96,29 @@ void write(totem::ByteWriter& out, const std::optional<Standing>& standing) {
         out.u64(fork.base);
         out.u64(fork.digest);
     }
-    for (const NodeId node : standing->listed) {
-        out.u8(is_among(standing->outvoted, node) ? 1 : 0);
+    write_subset(out, *standing, standing->outvoted);
+    if (standing->device != DeviceUse::kUnknown) {
+        out.u8(static_cast<std::uint8_t>(standing->device));
     }
+    if (standing->has_device()) {
+        write_subset(out, *standing, standing->outlasted);
+    }
+}
+
+// The standing of releases up to 0.9.0 ends before this.
+bool read_device(totem::ByteReader& in, Standing& standing) {
+    if (in.left() == 0) {
+        return true;
+    }
+    standing.device = static_cast<DeviceUse>(in.u8());
+    if (standing.device > DeviceUse::kSpare ||
+        (standing.has_device() && standing.listed.size() > in.left())) {
+        return false;
+    }
+    if (standing.has_device()) {
+        standing.outlasted = read_subset(in, standing);
+    }
+    return true;
 }
 
 // Release 78ee305 sends none of this. It knows no drafts, so each of its edits counts as forced.
@@ -98,12 +135,8 @@ bool read_forks(totem::ByteReader& in, std::uint8_t flags, Standing& standing) {
     while (standing.forks.size() < count) {
         standing.forks.push_back({in.u64(), in.u64()});
     }
-    for (const NodeId node : standing.listed) {
-        if (in.u8() != 0) {
-            standing.outvoted.push_back(node);
-        }
-    }
-    return true;
+    standing.outvoted = read_subset(in, standing);
+    return read_device(in, standing);
 }
 
 // A message of release 94bb336 ends before the standing.

@@ -5,22 +5,21 @@
 #include <utility>
 
 #include "reconfig/rejoin/confirmation.h"
+#include "reconfig/rejoin/dropped_device.h"
 #include "reconfig/rejoin/relation.h"
 #include "totem/core/check.h"
-#include "totem/core/hash.h"
 
 namespace reconfig::rejoin {
 
 namespace {
 
-std::uint64_t votes_digest(const Confirmed& file) {
-    totem::Hasher hasher;
-    for (const auto& [node, votes] : file.votes) {
-        hasher.add(node);
-        hasher.add(std::uint64_t{votes});
+DeviceUse device_use(const Confirmed& file, const std::vector<NodeId>& members) {
+    if (file.device_votes == 0) {
+        return DeviceUse::kNone;
     }
-    hasher.add(std::uint64_t{file.device_votes});
-    return hasher.value() | 1U;
+    totem::Votes of_nodes = share_of(members, file);
+    of_nodes.total -= file.device_votes;
+    return of_nodes.is_majority(totem::Tie::kLoses) ? DeviceUse::kSpare : DeviceUse::kNeeded;
 }
 
 std::vector<Fork> forks_behind(const FileId& file, std::vector<Fork> forks) {
@@ -120,6 +119,7 @@ void OwnFile::take_forks(std::vector<Fork> forks) {
 
 void OwnFile::follow(Instant now, const Setup& setup, const RingState& ring, const Peers& peers) {
     follow_members(setup, ring);
+    follow_quorum(ring, peers);
     if (own_.file.version == 0) {
         return;
     }
@@ -179,6 +179,23 @@ void OwnFile::follow_members(const Setup& setup, const RingState& ring) {
                   [this](NodeId node) { return own_.has_member(node) || !own_.lists(node); });
 }
 
+// A node that joins a quorate ring adopts its past, so that all members judge alike.
+void OwnFile::follow_quorum(const RingState& ring, const Peers& peers) {
+    if (running_.device_votes == 0 || (ring.quorum == Quorum::kNone && !ring.suspended)) {
+        quorate_with_.clear();
+        return;
+    }
+    quorate_with_ = listed_if(own_, [&](NodeId node) {
+        const auto has_outlasted_it = [node](const Peers::value_type& entry) {
+            const Peer& member = entry.second;
+            return member.current() && member.standing &&
+                   is_among(member.standing->outlasted, node);
+        };
+        return own_.has_member(node) || is_among(quorate_with_, node) ||
+               std::ranges::any_of(peers, has_outlasted_it);
+    });
+}
+
 // Nodes with one file come to one view of it: that of the node which knows most.
 void OwnFile::learn(const Standing& theirs) {
     const auto rank = [](const std::vector<Fork>& forks) {
@@ -230,7 +247,8 @@ void OwnFile::confirm(const Setup& setup, const RingState& ring, const Peers& pe
 void OwnFile::ignore_outvoted(Instant now, const Peers& peers) {
     for (const auto& [node, peer] : peers) {
         if (peer.membership || !peer.fresh(now) || !peer.standing || peer.standing->is_draft() ||
-            (peer.standing->forks == own_.forks && peer.listing == Listing::kListed)) {
+            (peer.standing->forks == own_.forks && peer.listing == Listing::kListed) ||
+            must_yield(own_, *peer.standing, peer.listing != Listing::kListed)) {
             continue;
         }
         const std::vector<NodeId>& side = peer.standing->members;
@@ -267,6 +285,11 @@ void OwnFile::update_standing() {
     own_.forks = origin_.forks;
     own_.outvoted = listed_if(own_, [this](NodeId node) {
         return is_among(origin_.ignored, node) || (had_majority_ && !is_among(origin_.seen, node));
+    });
+    own_.device = device_use(running_, own_.members);
+    own_.outlasted = listed_if(own_, [this](NodeId node) {
+        return own_.has_device() && !own_.has_member(node) &&
+               (is_among(quorate_with_, node) || is_among(origin_.ignored, node));
     });
 }
 

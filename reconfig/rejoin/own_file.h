@@ -36,6 +36,7 @@ class OwnFile {
     void learn(const Standing& theirs);
     void confirm(const Setup& setup, const RingState& ring, const Peers& peers);
     void follow_members(const Setup& setup, const RingState& ring);
+    void follow_quorum(const RingState& ring, const Peers& peers);
     void ignore_outvoted(Instant now, const Peers& peers);
     void notice_takeover(Instant now, const Peers& peers);
     void update_standing();
@@ -47,7 +48,9 @@ class OwnFile {
     std::optional<Confirmed> predecessor_;
     bool loaded_in_majority_ = false;  // see Candidate
     bool had_majority_ = false;        // since the start
-    bool rolled_back_ = false;         // the running file is older than one that was confirmed
+    // With a device: all nodes that have been members since the ring last gained quorum; ascending.
+    std::vector<NodeId> quorate_with_;
+    bool rolled_back_ = false;  // the running file is older than one that was confirmed
     // The confirmed file that a rollback has put aside. It counts again for a later file.
     std::optional<Confirmed> before_rollback_;
     // It has started with a stored origin, as a new disk does not, and has had no quorum since.

@@ -6,6 +6,7 @@
 
 #include "reconfig/rejoin/assessment.h"
 #include "reconfig/rejoin/confirmation.h"
+#include "reconfig/rejoin/dropped_device.h"
 #include "reconfig/rejoin/relation.h"
 
 namespace reconfig::rejoin {
@@ -16,7 +17,7 @@ namespace {
 auto file_part(const Standing& standing) {
     return std::tie(standing.file, standing.confirmed, standing.stored, standing.stored_version,
                     standing.managed, standing.forced, standing.forks, standing.outvoted,
-                    standing.committed);
+                    standing.committed, standing.outlasted);
 }
 
 // Null if no file is to be fetched. An id may be listed, and in use at an unlisted address too.
@@ -217,7 +218,7 @@ Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     const auto would_stop = met_others_ ? std::nullopt : assessment.newer_in_old_release();
     closed_ = would_stop || assessment.stays_out(newer, met_others_);
     decide_admission(assessment);
-    decide_quorum(now, out);
+    decide_quorum(now, assessment, out);
     const std::optional<Notice>& outdated = newer ? newer : would_stop;
     report(now, outdated ? outdated : assessment.difference(), out);
     Instant next = ask(now, out);
@@ -300,9 +301,10 @@ std::optional<Notice> Reconciler::fetch(Instant now, const Assessment& assessmen
         progress.fetched->replaces_rival = file_.yield_to(*donor->standing);
         progress.fetched->ends_override =
             standing().quorum == Quorum::kOverride && donor->standing->quorum == Quorum::kMajority;
-        progress.fetched->may_restart = standing().quorum == Quorum::kNone ||
-                                        progress.fetched->ends_override ||
-                                        (standing().keeper && !donor->membership);
+        progress.fetched->may_restart =
+            standing().quorum == Quorum::kNone || progress.fetched->ends_override ||
+            (standing().keeper && !donor->membership) ||
+            (!donor->membership && rests_on_dropped_device(standing(), *donor->standing, false));
         out.fetched = std::move(progress.fetched);
     }
     return newer;
@@ -329,7 +331,7 @@ void Reconciler::decide_admission(const Assessment& assessment) {
 }
 
 // Keeping members out does not stop a node that needs none.
-void Reconciler::decide_quorum(Instant now, Effects& out) {
+void Reconciler::decide_quorum(Instant now, const Assessment& assessment, Effects& out) {
     // It may also be a fetched file that makes it the keeper.
     const bool booted_keeper = booted_ && standing().keeper;
     if ((!started_ || (booted_keeper && !met_others_)) && !listen_until_ &&
@@ -347,6 +349,9 @@ void Reconciler::decide_quorum(Instant now, Effects& out) {
                       (closed_ || listens || hears_votes_being_forced(now, standing(), peers_));
     auto former = held ? votequorum::FormerVotes::Table{}
                        : rejoin::former_votes({setup_, standing(), origin().confirmed}, peers_);
+    if (assessment.gives_up_quorum()) {
+        former = votequorum::FormerVotes::absent();
+    }
     out.former_votes_changed = former != former_votes_;
     former_votes_ = std::move(former);
 }

@@ -87,7 +87,7 @@ class Reconciler {
         return finding_ && finding_->kind <= Notice::Kind::kRemoved;
     }
     // The votes that quorum takes besides those of the running file. Empty while this node
-    // must gain no quorum.
+    // must gain no quorum, and FormerVotes::absent() while it must have none.
     [[nodiscard]] const std::optional<votequorum::FormerVotes::Table>& former_votes() const {
         return former_votes_;
     }
@@ -115,7 +115,7 @@ class Reconciler {
     [[nodiscard]] std::optional<Notice> fetch(Instant now, const Assessment& assessment,
                                               Effects& out);
     [[nodiscard]] bool keeps_dropped_member(const Peer& member) const;
-    void decide_quorum(Instant now, Effects& out);
+    void decide_quorum(Instant now, const Assessment& assessment, Effects& out);
     void decide_admission(const Assessment& assessment);
     void report(Instant now, std::optional<Notice> finding, Effects& out);
     void ask_if_due(Instant now, NodeId node, Peer& peer, Effects& out) const;

@@ -54,6 +54,7 @@ RingState ring_state_of(const Setup& setup, const RingServices& services) {
     ring.quorum = quorum_of(ballot != nullptr ? votes_by_ballot(setup, *ballot)
                                               : votes_without_provider(setup, ring));
     ring.expects_more = ballot != nullptr && votequorum::expects_unlisted_votes(*ballot);
+    ring.suspended = ballot != nullptr && ballot->suspended();
     ring.device_votes =
         ballot != nullptr && (ballot->device_flags(setup.self) & votequorum::kFlagDeviceVotes) != 0;
     return ring;

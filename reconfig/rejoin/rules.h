@@ -39,6 +39,9 @@ enum class QuorumVerdict : std::uint8_t { kProceed, kWait };
 [[nodiscard]] RingVerdict judge_ring(const Encounter& e);
 // For a peer outside this node's ring that it refuses, or that has taken over.
 [[nodiscard]] QuorumVerdict judge_quorum(const Encounter& e);
+// Whether this node gives up the quorum that its device may give it, since the peer has dropped
+// that device. It then takes the file or is removed, as judge_file() says.
+[[nodiscard]] bool gives_up_device(const Encounter& e);
 // The command that ends a difference which no rule settles. Both nodes name the same file to keep.
 [[nodiscard]] Remedy remedy_for(const Encounter& e, NodeId peer);
 

@@ -46,6 +46,14 @@ enum class Refusal : std::uint8_t {
     kInReturn,  // a member of the other's ring refuses it; this is never passed on
 };
 
+// What the quorum device of a node's file is to its ring.
+enum class DeviceUse : std::uint8_t {
+    kUnknown,  // releases up to 0.9.0 do not tell
+    kNone,     // the file has no device
+    kNeeded,   // the members have no majority of the nodes' votes
+    kSpare,    // they have one
+};
+
 struct Standing {
     FileId file;                     // the one that the node runs with
     FileId confirmed;                // its last confirmed file; version 0: none yet
@@ -64,7 +72,14 @@ struct Standing {
     bool committed = false;  // see Setup; only while `file` is neither confirmed nor forced
     // It keeps the votes while others sleep, and its own are a majority of `file`.
     bool keeper = false;
+    DeviceUse device = DeviceUse::kUnknown;
+    // With a device: listed nodes that have left its ring, which has had quorum ever since. Also
+    // those that it has decided to ignore for good.
+    std::vector<NodeId> outlasted{};
 
+    [[nodiscard]] bool has_device() const {
+        return device == DeviceUse::kNeeded || device == DeviceUse::kSpare;
+    }
     [[nodiscard]] bool is_draft() const { return !forced && !is_confirmed(); }
     [[nodiscard]] bool is_confirmed() const { return file.version != 0 && file == confirmed; }
     // The file has changed since the node last had a confirmed one.

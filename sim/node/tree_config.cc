@@ -69,13 +69,14 @@ std::optional<Instant> TreeConfig::due() const {
 
 void TreeConfig::copy(Instant now, const std::string& text) {
     using Action = cfs::InstallVerdict::Action;
-    const Action action =
-        cfs::decide_install({text, host_->on_disk(), life_.last_copy, life_.members}).action;
+    const cfs::InstallVerdict verdict = cfs::decide_install(
+        {text, host_->on_disk(), life_.last_copy, life_.members, false, life_.regular});
+    const Action action = verdict.action;
     const std::uint64_t version = cfs::config_version_of(text).value_or(0);
     life_.copy_again_at.reset();
     if (action == Action::kFound) {
         life_.timer.on_found(now, version);
-    } else if (action == Action::kInstall && host_->store_from_tree(now, text, life_.regular)) {
+    } else if (action == Action::kInstall && host_->store_from_tree(now, text, verdict.committed)) {
         const auto file = totem::config::parse(text, "corosync.conf");
         life_.timer.on_replaced(now, version, cfs::goes_on_without(file, id_of(node_)));
     } else if (action != Action::kRefuse) {

@@ -181,6 +181,18 @@ TEST_F(DeviceTest, IsDeadWhenItStopsPolling) {
     EXPECT_EQ(node.votes.device().flags(), votequorum::kFlagDeviceRegistered);
 }
 
+TEST_F(DeviceTest, AHostCanGiveUpTheQuorumThatItsVoteGives) {
+    form_with_device();
+    EXPECT_TRUE(cluster.quorate({1}));
+    auto& node = cluster.at(1);
+    node.votes.set_former_votes(votequorum::FormerVotes::Table{}, node.out);
+    EXPECT_TRUE(node.quorate());
+    node.votes.set_former_votes(votequorum::FormerVotes::absent(), node.out);
+    EXPECT_FALSE(node.quorate());
+    node.votes.set_former_votes(std::nullopt, node.out);
+    EXPECT_TRUE(node.quorate());
+}
+
 TEST_F(DeviceTest, Timeouts) {
     Options options = cluster.at(1).votes.ballot().options();
     options.device->timeout = milliseconds{500};

@@ -50,6 +50,19 @@ std::string splits_cluster(const config::LoadResult& wanted, const config::LoadR
                : std::string();
 }
 
+bool has_device(const config::LoadResult& file) {
+    return file.draft && !file.draft->quorum.device.model.empty();
+}
+
+// The survivor of a pair writes only in epochs that count as overrides. If it lost power now, and
+// this file were a draft, the other node would keep the device and the only quorum. The host's own
+// file may have lost the device earlier, since that can be the only way to write the tree.
+bool drops_device(const InstallFacts& facts, const config::LoadResult& wanted,
+                  const config::LoadResult& present) {
+    return !has_device(wanted) &&
+           (has_device(present) || has_device(config::parse(facts.last_copy, "corosync.conf")));
+}
+
 bool is_outbid(const UpdateFacts& facts) {
     return facts.saved.version != 0 && facts.content != facts.saved.content &&
            config_version_of(facts.tree).value_or(0) <= facts.saved.version;
@@ -141,7 +154,7 @@ InstallVerdict decide_install(const InstallFacts& facts, const config::LoadResul
         return {Action::kRefuse, "it has no totem.config_version"};
     }
     if (!facts.host || facts.host == facts.tree) {
-        return {facts.host ? Action::kFound : Action::kInstall};
+        return {facts.host ? Action::kFound : Action::kInstall, {}, facts.regular};
     }
     if (const std::string other = other_cluster(wanted, present); !other.empty()) {
         return {Action::kRefuse, "it is " + other};
@@ -154,7 +167,8 @@ InstallVerdict decide_install(const InstallFacts& facts, const config::LoadResul
                                      ". pvecm config apply FILE raises it"};
     }
     const std::string split = splits_cluster(wanted, present, facts.members);
-    return {split.empty() ? Action::kInstall : Action::kWait, split};
+    return {split.empty() ? Action::kInstall : Action::kWait, split,
+            facts.regular || drops_device(facts, wanted, present)};
 }
 
 bool may_update(const UpdateFacts& facts, std::uint64_t running) {

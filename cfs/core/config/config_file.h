@@ -36,6 +36,7 @@ struct InstallFacts {
     std::vector<NodeId> members{};
     // The tree is not known to be the cluster's: it replaces only a missing or invalid file.
     bool repair_only = false;
+    bool regular = false;  // the tree is that of an epoch without an override
 };
 struct InstallVerdict {
     enum class Action : std::uint8_t {
@@ -47,6 +48,8 @@ struct InstallVerdict {
     };
     Action action{};
     std::string why{};  // for kRefuse and kWait
+    // With kInstall: the host marks the file as committed, so that other nodes may fetch it.
+    bool committed = false;
 };
 [[nodiscard]] InstallVerdict decide_install(const InstallFacts& facts);
 // The same for a caller that has parsed the tree's file and the host's.

@@ -270,6 +270,26 @@ TEST_F(HostConfigTest, OneThatRemovesARunningMajorityWaitsUntilThatIsOff) {
     EXPECT_TRUE(in_tree(conf(3), 1).replaced);
 }
 
+TEST_F(HostConfigTest, UnderAnOverrideOnlyTheRemovalOfTheDeviceCountsAsCommitted) {
+    const std::string device = "quorum {\n  device {\n    model: net\n    votes: 1\n  }\n}\n";
+    const auto committed = [this] {
+        const auto text = totem::process::read_file(path_ + ".cfsd-committed");
+        return text && *text == file();
+    };
+    on_host(conf(1, device));
+    EXPECT_TRUE(in_tree(conf(2, device), 1).replaced);
+    EXPECT_FALSE(committed());
+    EXPECT_TRUE(in_tree(conf(3), 1).replaced);
+    EXPECT_TRUE(committed());
+    EXPECT_TRUE(in_tree(conf(4), 1).replaced);
+    EXPECT_FALSE(committed());
+
+    EXPECT_TRUE(in_tree(conf(5, device), 1).replaced);
+    on_host(conf(6));
+    EXPECT_TRUE(in_tree(conf(7), 1).replaced);
+    EXPECT_TRUE(committed()) << "the host's own file had lost the device first";
+}
+
 TEST_F(HostConfigTest, TheFormerOneIsKept) {
     EXPECT_TRUE(in_tree(conf(1), 2).replaced);
     EXPECT_EQ(former(), "none");

@@ -44,8 +44,33 @@ TEST(RejoinMessages, EndBeforeOrAfterAWholeStanding) {
     }
 }
 
+std::vector<Message> with_devices() {
+    std::vector<Message> messages = with_standings();
+    for (auto* standing : {&std::get<Query>(messages[0].body).standing,
+                           &std::get<Status>(messages[1].body).standing}) {
+        Standing told = standing->value_or(Standing{});
+        told.device = DeviceUse::kNeeded;
+        told.outlasted = {NodeId{3}, NodeId{4}};
+        *standing = told;
+    }
+    return messages;
+}
+
+// Release 0.9.0 sends nothing of the device, and takes it for trailing bytes.
+TEST(RejoinMessages, EndBeforeOrAfterAllOfTheDevice) {
+    for (const std::size_t index : {0U, 1U}) {
+        const auto older = encode(with_standings().at(index));
+        const auto bytes = encode(with_devices().at(index));
+        EXPECT_TRUE(std::ranges::equal(std::span(bytes).first(older.size()), older));
+        EXPECT_EQ(decode(older), with_standings().at(index));
+        for (std::size_t size = older.size() + 1; size < bytes.size(); ++size) {
+            EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
+        }
+    }
+}
+
 TEST(RejoinMessages, SurviveEncodingAndTrailingBytes) {
-    for (const Message& message : with_standings()) {
+    for (const Message& message : with_devices()) {
         auto bytes = encode(message);
         EXPECT_EQ(decode(bytes), message);
         bytes.push_back(std::byte{1});

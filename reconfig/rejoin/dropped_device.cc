@@ -1,0 +1,35 @@
+#include "reconfig/rejoin/dropped_device.h"
+
+#include <algorithm>
+
+#include "reconfig/rejoin/relation.h"
+
+namespace reconfig::rejoin {
+
+namespace {
+
+bool is_successor(const Standing& theirs, const Standing& own) {
+    const Relation relation = relate(own, theirs);
+    return theirs.file.version > own.file.version && !is_forked_from(own, theirs) &&
+           (relation == Relation::kLater || relation == Relation::kLaterForced ||
+            is_committed_after(theirs, own));
+}
+
+}  // namespace
+
+bool rests_on_dropped_device(const Standing& own, const Standing& theirs, bool omits) {
+    const bool dropped =
+        theirs.device == DeviceUse::kNone || (omits && theirs.device != DeviceUse::kUnknown);
+    return own.device == DeviceUse::kNeeded && dropped && is_successor(theirs, own);
+}
+
+bool has_outlasted(const Standing& own, const Standing& theirs) {
+    return std::ranges::any_of(theirs.members,
+                               [&own](NodeId node) { return is_among(own.outlasted, node); });
+}
+
+bool must_yield(const Standing& own, const Standing& theirs, bool omits) {
+    return rests_on_dropped_device(own, theirs, omits) && !has_outlasted(own, theirs);
+}
+
+}  // namespace reconfig::rejoin

@@ -1,0 +1,227 @@
+// A ring that needs its quorum device meets a side that has removed the device.
+#include "tests/reconfig/rejoin/rejoin_fixture.h"
+
+namespace reconfig::rejoin::testing {
+namespace {
+
+rejoin::Setup with_device(std::uint64_t version, const Ids& ids) {
+    rejoin::Setup setup = file(version, ids, "device");
+    setup.device_votes = static_cast<std::uint32_t>(ids.size() - 1);
+    return setup;
+}
+
+class DroppedDevice : public Rejoin {
+  public:
+    // Version 1 has a device, and is confirmed.
+    void found(const Ids& ids) {
+        hosts.clear();
+        first = with_device(1, ids);
+        for (const std::uint32_t id : ids) {
+            start(id, first);
+        }
+        ring(ids, Quorum::kMajority);
+        run(1s);
+    }
+    // Node 1 removes the device under an override, while the others are off.
+    void survivor_loads(const std::vector<rejoin::Setup>& setups) {
+        for (auto& [id, host] : hosts) {
+            if (id != 1) {
+                host.core.reset();
+            }
+        }
+        cut = 1;
+        remove_device(setups);
+    }
+    // The same, while node 2 goes on with the device.
+    void cut_off_node_loads(const std::vector<rejoin::Setup>& setups) {
+        cut = 1;
+        ring({2}, Quorum::kMajority);
+        remove_device(setups);
+    }
+    void stale_node_gets_the_vote() {
+        start(2, first);
+        ring({2}, Quorum::kMajority);
+        run(5s);
+    }
+    void heal() {
+        cut = 0;
+        run(6s);
+    }
+    bool gives_up_quorum(std::uint32_t id) {
+        return core(id).former_votes() == votequorum::FormerVotes::absent();
+    }
+
+    rejoin::Setup first;
+
+  private:
+    void remove_device(const std::vector<rejoin::Setup>& setups) {
+        ring({1}, Quorum::kOverride);
+        run(4s);
+        for (const rejoin::Setup& setup : setups) {
+            load({1}, setup);
+            run(1s);
+        }
+    }
+};
+
+TEST_F(DroppedDevice, TheStaleNodeTakesTheFileBeforeEitherHasQuorum) {
+    found({1, 2});
+    survivor_loads({file(2, {1, 2})});
+    start(1, file(2, {1, 2}));
+    start(2, first);
+    heal();
+    EXPECT_EQ(version(2), 2U);
+    EXPECT_TRUE(merge(1, 2));
+}
+
+TEST_F(DroppedDevice, ItTakesTheFileAlsoWithTheDevicesVote) {
+    found({1, 2});
+    rejoin::Setup heavier = file(3, {1, 2});
+    heavier.nodes.front().votes = 2;
+    survivor_loads({file(2, {1, 2}), heavier});
+    stale_node_gets_the_vote();
+    heal();
+    EXPECT_EQ(version(2), 3U);
+    EXPECT_TRUE(hosts[2].fetched.at(0).may_restart);
+    EXPECT_TRUE(merge(1, 2));
+    EXPECT_FALSE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, ItTakesACommittedFileButNoDraft) {
+    found({1, 2});
+    survivor_loads({});
+    rejoin::Setup next = file(2, {1, 2});
+    start(1, next);
+    stale_node_gets_the_vote();
+    heal();
+    EXPECT_EQ(version(2), 1U);
+    EXPECT_FALSE(gives_up_quorum(2));
+    next.committed = true;
+    start(1, next);
+    heal();
+    EXPECT_EQ(version(2), 2U);
+}
+
+TEST_F(DroppedDevice, ARemovedNodeGivesUpQuorumAlsoWhileTheSurvivorIsAway) {
+    found({1, 2});
+    survivor_loads({file(2, {1, 2}), file(3, {1})});
+    stale_node_gets_the_vote();
+    EXPECT_FALSE(gives_up_quorum(2));
+    heal();
+    EXPECT_EQ(problem(2).kind, Kind::kRemoved);
+    cut = 1;
+    run(10s);
+    EXPECT_TRUE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, AReplacedNodeYieldsToASuccessorWithANewDevice) {
+    found({1, 2});
+    survivor_loads({file(2, {1, 2}), file(3, {1}), file(4, {1, 3}), with_device(5, {1, 3})});
+    stale_node_gets_the_vote();
+    heal();
+    EXPECT_EQ(problem(2).kind, Kind::kRemoved);
+    EXPECT_TRUE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, TheVoteStillDefendsAgainstASuccessorThatKeepsTheDevice) {
+    found({1, 2});
+    rejoin::Setup heavier = with_device(2, {1, 2});
+    heavier.nodes.front().votes = 2;
+    survivor_loads({heavier});
+    stale_node_gets_the_vote();
+    heal();
+    EXPECT_EQ(version(2), 1U);
+    EXPECT_FALSE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, AMajorityOfTheNodesKeepsItsFile) {
+    found({1, 2, 3});
+    survivor_loads({file(2)});
+    start(2, first);
+    start(3, first);
+    ring({2, 3}, Quorum::kMajority);
+    run(5s);
+    heal();
+    EXPECT_EQ(version(2), 1U);
+    EXPECT_FALSE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, WithoutAKeyItGivesUpQuorumAndBothNameTheSurvivorsFile) {
+    found({1, 2});
+    survivor_loads({file(2, {1, 2})});
+    first.sealed = false;
+    stale_node_gets_the_vote();
+    heal();
+    EXPECT_TRUE(gives_up_quorum(2));
+    EXPECT_EQ(problem(2).remedy.from, NodeId{1});
+    EXPECT_EQ(problem(1).remedy.from, NodeId{1});
+}
+
+TEST_F(DroppedDevice, ASuccessorOnAnOlderReleaseChangesNothing) {
+    found({1, 2});
+    survivor_loads({file(2, {1, 2})});
+    stale_node_gets_the_vote();
+    lose = [](std::uint32_t from, Message& message) {
+        auto* query = std::get_if<Query>(&message.body);
+        auto* status = std::get_if<Status>(&message.body);
+        auto* standing = query != nullptr ? &query->standing : nullptr;
+        standing = status != nullptr ? &status->standing : standing;
+        if (from == 1 && standing != nullptr && standing->has_value()) {
+            (*standing)->device = DeviceUse::kUnknown;
+        }
+        return false;
+    };
+    heal();
+    EXPECT_EQ(version(2), 1U);
+    EXPECT_FALSE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, TheWorkingNodeTakesTheFileIfTheRingsThenMerge) {
+    found({1, 2});
+    cut_off_node_loads({file(2, {1, 2})});
+    heal();
+    EXPECT_EQ(version(2), 2U);
+    EXPECT_TRUE(merge(1, 2));
+}
+
+TEST_F(DroppedDevice, TheWorkingNodeAcceptsNoRemovalEvenAfterARestart) {
+    found({1, 2});
+    cut_off_node_loads({file(2, {1, 2}), file(3, {1})});
+    heal();
+    EXPECT_EQ(problem(2).kind, Kind::kRival);
+    EXPECT_EQ(problem(2).remedy.from, NodeId{2});
+    EXPECT_FALSE(gives_up_quorum(2));
+    stale_node_gets_the_vote();
+    EXPECT_FALSE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, TheWorkingNodeKeepsItsFileIfBothTogetherWouldLackQuorum) {
+    found({1, 2, 3, 4});
+    hosts.erase(3);
+    hosts.erase(4);
+    cut_off_node_loads({file(2, {1, 2, 3, 4})});
+    start(1, file(2, {1, 2, 3, 4}));
+    heal();
+    EXPECT_EQ(version(2), 1U);
+    EXPECT_EQ(problem(2).remedy.from, NodeId{2});
+    EXPECT_FALSE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, ANodeThatHasJoinedTheWorkingRingAcceptsNoRemovalEither) {
+    found({1, 2, 3, 4});
+    hosts.erase(3);
+    hosts.erase(4);
+    cut_off_node_loads({file(2, {1, 2, 3, 4}), file(3, {1})});
+    start(3, first);
+    ring({2, 3}, Quorum::kMajority);
+    run(1s);
+    hosts[2].core.reset();
+    ring({3}, Quorum::kMajority);
+    run(4s);
+    heal();
+    EXPECT_EQ(problem(3).kind, Kind::kRival);
+    EXPECT_FALSE(gives_up_quorum(3));
+}
+
+}  // namespace
+}  // namespace reconfig::rejoin::testing
