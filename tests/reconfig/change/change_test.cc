@@ -157,6 +157,18 @@ TEST_F(PlannedChange, ATieBreakerOutranksTwoNode) {
     EXPECT_EQ(forecast(two, layout_of(3), seen), Forecast::kTooFewVotes);
 }
 
+TEST_F(PlannedChange, AForgottenExpectedVotesPromisesNoQuorum) {
+    Layout three = layout_of(3);
+    Layout two = layout_of(2);
+    three.expected_votes = two.expected_votes = 1;
+    online({1, 3});
+    seen.expected = 3;
+    EXPECT_EQ(forecast(three, two, seen), Forecast::kTooFewVotes);
+    online({1});
+    seen.expected = 1;  // it has booted alone
+    EXPECT_EQ(forecast(three, two, seen), Forecast::kQuorate);
+}
+
 TEST_F(PlannedChange, AJoinNeedsEveryMemberToGetTheFile) {
     online({1, 2, 3});
     member(3).replica = false;

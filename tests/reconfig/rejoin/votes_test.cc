@@ -184,5 +184,31 @@ TEST_F(PairWithDevice, ANodeThatLosesTheOtherMeanwhileConfirmsNoRemoval) {
     EXPECT_TRUE(core(1).standing().is_draft());
 }
 
+TEST_F(Rejoin, HigherExpectedVotesEndOnlyWhenAllNodesAreThereWithOneFile) {
+    hosts[1].expects_more = true;
+    run(1s);
+    EXPECT_FALSE(hosts[1].resets_expected) << "they hinder nobody";
+    ring({1, 2}, Quorum::kNone);
+    run(1s);
+    EXPECT_FALSE(hosts[1].resets_expected) << "node 3 may have quorum by them";
+    ring({1, 2, 3}, Quorum::kNone);
+    run(1s);
+    EXPECT_TRUE(hosts[1].resets_expected);
+    load({3}, file(2, {1, 2, 3, 4}));
+    run(1s);
+    EXPECT_FALSE(hosts[1].resets_expected) << "they are those of node 3's file";
+}
+
+TEST_F(Rejoin, AQuorateRingEndsHigherExpectedVotesOnceAllRunTheNextFile) {
+    hosts[1].expects_more = true;
+    load({1, 2}, file(2));
+    hosts[3].installs = false;
+    run(1s);
+    EXPECT_EQ(hosts[1].resets, 0U);
+    load({3}, file(2));
+    run(2s);
+    EXPECT_EQ(hosts[1].resets, 1U);
+}
+
 }  // namespace
 }  // namespace reconfig::rejoin::testing

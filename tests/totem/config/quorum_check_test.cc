@@ -43,6 +43,19 @@ TEST(EffectiveTieBreaker, NeedsWaitForAllWithOddVotes) {
     EXPECT_EQ(effective_tie_breaker(config).kind, Kind::kNone) << "the expected votes are odd";
 }
 
+TEST(EffectiveTieBreaker, OddListedVotesAloneRefuseNoFile) {
+    auto config = cluster(3, "lowest");
+    config.quorum.provider = "corosync_votequorum";
+    config.quorum.last_man_standing = true;
+    for (const std::uint32_t expected : {2U, 3U}) {
+        config.quorum.expected_votes = expected;
+        Report report{"corosync.conf"};
+        check_quorum(config, true, report);
+        EXPECT_EQ(report.ok(), expected == 2) << expected;
+        EXPECT_EQ(effective_tie_breaker(config).kind, Kind::kNone);
+    }
+}
+
 TEST(EffectiveDeviceVotes, StandByAnyOneNodeUnlessGiven) {
     ClusterConfig config;
     EXPECT_EQ(effective_device_votes(config), 0U);
