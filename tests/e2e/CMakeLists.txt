@@ -101,6 +101,8 @@ quorate_lab_test(e2e_link_priority ${CMAKE_CURRENT_SOURCE_DIR}/link_priority_tes
 quorate_lab_test(e2e_change ${CMAKE_CURRENT_SOURCE_DIR}/change_test.py)
 quorate_lab_test(e2e_staged_change ${CMAKE_CURRENT_SOURCE_DIR}/staged_change_test.py)
 quorate_lab_test(e2e_votes ${CMAKE_CURRENT_SOURCE_DIR}/votes_test.py)
+quorate_lab_test(e2e_untidy_votes ${CMAKE_CURRENT_SOURCE_DIR}/untidy_votes_test.py)
+quorate_lab_test(e2e_dropped_device ${CMAKE_CURRENT_SOURCE_DIR}/dropped_device_test.py)
 quorate_lab_test(e2e_sleep ${CMAKE_CURRENT_SOURCE_DIR}/sleep_test.py)
 quorate_lab_test(e2e_keeper ${CMAKE_CURRENT_SOURCE_DIR}/keeper_test.py)
 quorate_lab_test(e2e_offline_apply ${CMAKE_CURRENT_SOURCE_DIR}/offline_apply_test.py)
