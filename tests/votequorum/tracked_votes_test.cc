@@ -33,6 +33,16 @@ class TrackedVotes : public ::testing::Test {
     Cluster cluster;
 };
 
+TEST_F(TrackedVotes, TheFirstStartExpectsTheListedVotes) {
+    cluster.start({.self = NodeId{3},
+                   .expected_votes = 1,
+                   .listed = ids({1, 2, 3}),
+                   .listed_votes = {{NodeId{1}, 1}, {NodeId{2}, 1}, {NodeId{3}, 1}}});
+    cluster.at(3).votes.track(0);
+    EXPECT_FALSE(cluster.quorate({3}));
+    EXPECT_EQ(kept(cluster.at(3)), 3U);
+}
+
 TEST_F(TrackedVotes, TheMostIsKeptAndNeverLess) {
     for (const std::uint32_t node : {1, 2, 3, 4, 5}) {
         start(node, 0);
