@@ -5,7 +5,7 @@
 
 namespace reconfig::rejoin::explorer {
 
-Cluster::Cluster(Cores& cores) : Situation(cores, {}) {
+Cluster::Cluster(Cores& cores) : Account(cores, {}) {
     File first;
     std::copy_n(cores.site().votes.begin(), cores.site().nodes - (cores.site().spare ? 1 : 0),
                 first.votes.begin());
@@ -365,117 +365,7 @@ bool Cluster::merge(unsigned node) {
     return false;
 }
 
-// ---- the properties
-
-void Cluster::expect(bool holds, const char* otherwise) {
-    violation_ = holds || violation_ != nullptr ? violation_ : otherwise;
-}
-
-void Cluster::expect_safe(bool holds, const char* otherwise) {
-    expect(holds || state_.diverged, otherwise);
-}
-
-// A restored node can complete a majority by an old file. Only a keeper can learn that by itself.
-void Cluster::account_restore(unsigned node) {
-    const Mask ring = at(node).ring;
-    if ((ring & state_.restored) != 0 && is_outdated(node) && quorum(node) == Quorum::kMajority &&
-        without(ring, with_file_of(node)) == 0 &&
-        those(ring, [this](unsigned member) { return is_keeper(member); }) == 0) {
-        state_.diverged = true;
-    }
-}
-
-void Cluster::account_takeover(unsigned node) {
-    Node& own = at(node);
-    const bool goes_on = site().sleeps && quorum(node) == Quorum::kMajority;
-    own.left_behind = without(goes_on ? kEveryNode : own.left_behind, own.ring);
-    own.successors |= those(heard_by(node), [&](unsigned other) {
-        return quorum(other) == Quorum::kOverride && without(at(other).ring, own.left_behind) == 0;
-    });
-    for (const unsigned peer : each(without(heard_by(node) | bit(node), own.left_behind))) {
-        own.successors = without(own.successors, at(peer).outvoted | at(peer).ignored);
-    }
-    own.successors = is_keeper(node) && has(state_.starting, node) ? own.successors : 0;
-}
-
-void Cluster::account(unsigned node) {
-    account_restore(node);
-    Node& own = at(node);
-    const Mask holders = own.ring & with_file_of(node);
-    if (cores_->file(state_.lawful).is_majority(holders) &&
-        !(state_.restored != 0 && is_outdated(node))) {
-        state_.lawful = own.file;
-    }
-    if (own.file == state_.lawful ||
-        (holders != bit(node) && holders == own.ring && quorum(node) != Quorum::kNone)) {
-        state_.drafts = without(state_.drafts, bit(file(node).edit));
-    }
-    if (quorum(node) == Quorum::kMajority) {
-        own.outvoted = kEveryNode;
-        state_.overridden = without(state_.overridden, holders == own.ring ? own.ring : 0);
-    }
-    own.outvoted = without(own.outvoted, own.ring);
-    for (const unsigned peer : each((heard_by(node) | bit(node)) & with_file_of(node))) {
-        own.ignored |=
-            without((at(peer).outvoted | at(peer).ignored) & heard_by(node), with_file_of(node));
-    }
-    own.ignored = without(own.ignored, own.ring);
-    account_takeover(node);
-    // A member that has joined other nodes with its file has left the service. Without cfsd, a
-    // draft in a quorate ring is a rolling restart, which the administrator has yet to finish.
-    // So is a forced file where nothing can pass it on.
-    const Site& site = cores_->site();
-    const bool by_hand = !site.sealed && site.installer == Installer::kNone &&
-                         file(node).parent == state_.lawful &&
-                         file(node).votes == cores_->file(state_.lawful).votes;
-    const bool rolling = (has_draft(node) || by_hand) && site.installer != Installer::kCfsd &&
-                         quorum(node) != Quorum::kNone;
-    if ((own.ring & state_.service) != 0 && without(own.ring, state_.service) != 0 &&
-        (rolling || (holders == own.ring && own.file == state_.lawful))) {
-        state_.witnesses = 0;
-    }
-}
-
-void Cluster::check_service() {
-    const Mask service = state_.witnesses != 0 ? state_.service : Mask{0};
-    const bool together = without(service, running()) == 0 &&
-                          ((service & state_.cut) == 0 || without(service, state_.cut) == 0);
-    for (const unsigned node : each(together ? service : 0)) {
-        expect_safe(
-            (quorate() & service) != 0 && file(node).votes == cores_->file(state_.served).votes,
-            "a majority in service loses its quorum or its file");
-    }
-    state_.service = service;
-    for (const unsigned node : each(running())) {
-        const Mask ring = at(node).ring;
-        if (at(node).file == state_.lawful && without(ring, with_file_of(node)) == 0 &&
-            file(node).is_majority(ring) && !has(state_.starting, node)) {
-            state_.service = state_.witnesses = ring;
-            state_.served = state_.lawful;
-        }
-    }
-    state_.served = state_.service != 0 ? state_.served : FileNo{0};
-}
-
-// A ring with an outdated file must not hold up the nodes with the lawful one.
-void Cluster::check_new_quorum(unsigned node, Mask quorate_before) {
-    const Mask ring = at(node).ring;
-    if ((ring & quorate_before) != 0 || quorum(node) == Quorum::kNone) {
-        return;
-    }
-    const Mask up_to_date = those(
-        in_reach_of(node), [this](unsigned other) { return at(other).file == state_.lawful; });
-    expect_safe(!is_keeper(node) || !is_outdated(node) || up_to_date == 0,
-                "a keeper gains quorum by an outdated file");
-    for (const unsigned member : each(ring)) {
-        for (const unsigned other :
-             each(without(in_reach_of(member) & quorate_before, at(member).ignored))) {
-            expect_safe(has_draft(other) || file(other).votes == file(member).votes ||
-                            !cores_->descends(at(other).file, at(member).file),
-                        "starting nodes form a second cluster");
-        }
-    }
-}
+// ---- what the nodes report
 
 // A removed node has to leave in any case.
 void Cluster::check_needs_no_command() {

@@ -17,18 +17,20 @@ bool full() { return std::getenv("QUORATE_FULL") != nullptr; }
 // Sealed or not, with each installer. Sleeping needs a seal and an installer.
 void expect_no_story(Site site, const Bounds& bounds) {
     std::size_t states = 0;
+    std::size_t with_commands = 0;
     for (unsigned variant = 0; variant < (site.sleeps ? 2 : 6); ++variant) {
         site.sealed = variant < 3;
         site.installer = static_cast<Installer>(variant % 3);
         const Result result = explore(site, bounds);
         states += result.states;
+        with_commands += result.with_commands;
         EXPECT_TRUE(result.complete || bounds.moves != kAnyLength);
         for (const auto& [property, story] : result.stories) {
             ADD_FAILURE() << "sealed " << site.sealed << ", installer " << variant % 3 << ": "
                           << property << ": " << story;
         }
     }
-    std::cout << states << " states\n";
+    std::cout << states << " states, " << with_commands << " that need a command\n";
 }
 
 TEST(ConfigExplorer, TwoNodes) { expect_no_story({2}, {2, kAnyLength}); }

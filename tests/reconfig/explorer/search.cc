@@ -20,7 +20,7 @@ class Search {
                 visit(from, move);
             }
         }
-        return {seen_.size(), next_ == queue_.size(), stories_};
+        return {seen_.size(), repaired_.size(), next_ == queue_.size(), stories_};
     }
 
   private:

@@ -11,7 +11,8 @@ namespace reconfig::rejoin::explorer {
 
 struct Result {
     std::size_t states = 0;
-    bool complete = false;                       // more moves would reach no further state
+    std::size_t with_commands = 0;  // healed states from which only commands lead to one ring
+    bool complete = false;          // more moves would reach no further state
     std::map<std::string, std::string> stories;  // the shortest one for each broken property
 };
 

@@ -89,7 +89,9 @@ class Situation {
     [[nodiscard]] std::string text() const;
 
   private:
-    friend class Cluster;  // which changes the state
+    // These change the state.
+    friend class Account;
+    friend class Cluster;
 
     Cores* cores_;
     State state_;
