@@ -129,6 +129,7 @@ void OwnFile::follow(Instant now, const Setup& setup, const RingState& ring, con
         }
     }
     confirm(setup, ring, peers);
+    stop_ignoring(now, peers);
     ignore_outvoted(now, peers);
     notice_takeover(now, peers);
 }
@@ -243,24 +244,50 @@ void OwnFile::confirm(const Setup& setup, const RingState& ring, const Peers& pe
     update_standing();
 }
 
+// The stored decision stands for a quorum that the ring has lost since. Once another node has
+// joined that side, the side no longer consists of those that were cut off.
+void OwnFile::stop_ignoring(Instant now, const Peers& peers) {
+    const auto is_outlasted = [this](NodeId node) { return is_among(quorate_with_, node); };
+    const auto is_new = [this](NodeId node) {
+        return own_.lists(node) && !is_among(origin_.ignored, node);
+    };
+    for (const auto& [node, peer] : peers) {
+        if (peer.membership || !peer.fresh(now) || !peer.standing) {
+            continue;
+        }
+        const Standing& theirs = *peer.standing;
+        if (rests_on_dropped_device(own_, theirs, peer.listing != Listing::kListed) &&
+            std::ranges::any_of(theirs.members, is_new) &&
+            std::ranges::none_of(theirs.members, is_outlasted)) {
+            std::erase_if(origin_.ignored, [&theirs](NodeId id) { return theirs.has_member(id); });
+            update_standing();
+        }
+    }
+}
+
 // The decision is stored, so that it outlasts a restart of the whole majority.
 void OwnFile::ignore_outvoted(Instant now, const Peers& peers) {
     for (const auto& [node, peer] : peers) {
         if (peer.membership || !peer.fresh(now) || !peer.standing || peer.standing->is_draft() ||
-            (peer.standing->forks == own_.forks && peer.listing == Listing::kListed) ||
-            must_yield(own_, *peer.standing, peer.listing != Listing::kListed)) {
+            (peer.standing->forks == own_.forks && peer.listing == Listing::kListed)) {
             continue;
         }
-        const std::vector<NodeId>& side = peer.standing->members;
+        const Standing& theirs = *peer.standing;
+        const std::vector<NodeId>& side = theirs.members;
+        const auto decides = [&](const Standing& judge, bool omitted) {
+            return judge.outvotes(side) && !must_yield(judge, theirs, omitted);
+        };
         const auto has_decided = [&](const Peers::value_type& entry) {
             const Peer& other = entry.second;
             return (other.fresh(now) || other.current()) && other.standing &&
-                   other.standing->file == own_.file && other.standing->outvotes(side);
+                   other.standing->file == own_.file &&
+                   decides(*other.standing, !theirs.lists(entry.first));
         };
         const auto is_ignored = [&](NodeId id) {
             return is_among(origin_.ignored, id) || (is_among(side, id) && !own_.has_member(id));
         };
-        if (own_.outvotes(side) || std::ranges::any_of(peers, has_decided)) {
+        if (decides(own_, peer.listing != Listing::kListed) ||
+            std::ranges::any_of(peers, has_decided)) {
             origin_.ignored = listed_if(own_, is_ignored);
             update_standing();
         }
@@ -274,7 +301,9 @@ bool OwnFile::yield_to(const Standing& donor) {
     }
     // A keeper that was rolled back may have confirmed edits of its own since.
     const bool kept_alone = own_.keeper && own_.members != donor.members;
-    return rolled_back_ || kept_alone || own_.is_edited() || is_forked_from(own_, donor);
+    // A node that was added by a forced file has no record yet.
+    const bool edited = own_.is_edited() || (own_.is_draft() && !own_.forks.empty());
+    return rolled_back_ || kept_alone || edited || is_forked_from(own_, donor);
 }
 
 void OwnFile::update_standing() {

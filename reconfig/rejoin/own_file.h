@@ -37,6 +37,7 @@ class OwnFile {
     void confirm(const Setup& setup, const RingState& ring, const Peers& peers);
     void follow_members(const Setup& setup, const RingState& ring);
     void follow_quorum(const RingState& ring, const Peers& peers);
+    void stop_ignoring(Instant now, const Peers& peers);
     void ignore_outvoted(Instant now, const Peers& peers);
     void notice_takeover(Instant now, const Peers& peers);
     void update_standing();

@@ -223,5 +223,37 @@ TEST_F(DroppedDevice, ANodeThatHasJoinedTheWorkingRingAcceptsNoRemovalEither) {
     EXPECT_FALSE(gives_up_quorum(3));
 }
 
+TEST_F(DroppedDevice, ANewNodeSidesWithTheWorkingNodeThatAddsIt) {
+    found({1, 2});
+    cut_off_node_loads({file(2, {1, 2}), file(3, {1})});
+    heal();
+    load({2}, with_device(2, {1, 2, 3}));
+    ring({2}, Quorum::kNone);
+    start(3, with_device(2, {1, 2, 3}));
+    run(5s);
+    EXPECT_FALSE(gives_up_quorum(3));
+    EXPECT_TRUE(merge(2, 3));
+}
+
+TEST_F(DroppedDevice, AStoredDecisionEndsWhenAnotherNodeHasJoinedThatSide) {
+    found({1, 2, 3});
+    survivor_loads({file(2), file(3, {1, 2})});
+    start(2, first);
+    start(3, first);
+    ring({2, 3}, Quorum::kMajority);
+    heal();
+    hosts[3].core.reset();
+    ring({2}, Quorum::kMajority);
+    run(5s);
+    ASSERT_EQ(version(2), 3U);
+    ring({1, 2}, Quorum::kMajority);
+    run(1s);
+    start(3, first);
+    ring({3}, Quorum::kMajority);
+    run(5s);
+    EXPECT_EQ(problem(3).kind, Kind::kRemoved);
+    EXPECT_TRUE(gives_up_quorum(3));
+}
+
 }  // namespace
 }  // namespace reconfig::rejoin::testing

@@ -138,6 +138,24 @@ TEST_F(Forced, WithoutCfsdARollingRestartRemovesADeadNode) {
     EXPECT_TRUE(merge(1, 2));
 }
 
+TEST_F(Forced, AnEditOnANodeThatHasOnlyRunAForcedFileIsSaved) {
+    const Ids all{1, 2, 3, 4};
+    hosts[2].core.reset();
+    hosts[3].core.reset();
+    ring({1}, Quorum::kOverride);
+    run(4s);
+    load({1}, file(2, all));
+    start(4, file(2, all));
+    run(4s);
+    hosts[4].core.reset();
+    load({1}, file(4, all));
+    run(1s);
+    start(4, file(3, all, "by hand"));
+    ring({1, 4}, Quorum::kOverride);
+    run(4s);
+    EXPECT_TRUE(hosts[4].fetched.at(0).replaces_rival);
+}
+
 TEST_F(Forced, AnOlderFileThatWasPutThereIsSaved) {
     load({1, 2, 3}, file(5));
     run(1s);
