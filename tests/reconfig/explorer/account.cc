@@ -1,5 +1,7 @@
 #include "tests/reconfig/explorer/account.h"
 
+#include "tests/reconfig/explorer/device.h"
+
 namespace reconfig::rejoin::explorer {
 
 void Account::expect(bool holds, const char* otherwise) {
@@ -33,6 +35,19 @@ void Account::account_takeover(unsigned node) {
     own.successors = is_keeper(node) && has(state_.starting, node) ? own.successors : 0;
 }
 
+// Nodes with one file share a refusal, and members their past.
+void Account::account_device(unsigned node) {
+    Node& own = at(node);
+    const bool quorate = quorum(node) != Quorum::kNone;
+    own.outlasted = quorate ? outlasted_of(*this, node, kEveryNode) | own.ring : 0;
+    const Mask rivals = without(heard_by(node), with_file_of(node));
+    own.refused |= those(rivals, [&](unsigned other) { return may_refuse(*this, node, other); });
+    for (const unsigned peer : each(heard_by(node) & with_file_of(node))) {
+        own.refused |= Mask(at(peer).refused & rivals);
+    }
+    own.refused = without(own.refused, own.ring);
+}
+
 void Account::account(unsigned node) {
     account_restore(node);
     Node& own = at(node);
@@ -56,6 +71,9 @@ void Account::account(unsigned node) {
     }
     own.ignored = without(own.ignored, own.ring);
     account_takeover(node);
+    if (site().device != Device::kNone) {
+        account_device(node);
+    }
     // A member that has joined other nodes with its file has left the service. Without cfsd, a
     // draft in a quorate ring is a rolling restart, which the administrator has yet to finish.
     // So is a forced file where nothing can pass it on.
@@ -73,7 +91,7 @@ void Account::account(unsigned node) {
 
 void Account::check_service() {
     const Mask service = state_.witnesses != 0 ? state_.service : Mask{0};
-    const bool together = without(service, running()) == 0 &&
+    const bool together = without(service, without(running(), deaf_)) == 0 &&
                           ((service & state_.cut) == 0 || without(service, state_.cut) == 0);
     for (const unsigned node : each(together ? service : 0)) {
         expect_safe(
@@ -95,7 +113,9 @@ void Account::check_service() {
 // A ring with an outdated file must not hold up the nodes with the lawful one.
 void Account::check_new_quorum(unsigned node, Mask quorate_before) {
     const Mask ring = at(node).ring;
-    if ((ring & quorate_before) != 0 || quorum(node) == Quorum::kNone) {
+    // Only a keeper waits for a late port. The device does not.
+    const bool unaware = has(deaf_, node) && has(state_.voted_for, node);
+    if ((ring & quorate_before) != 0 || quorum(node) == Quorum::kNone || unaware) {
         return;
     }
     const Mask up_to_date = those(
@@ -105,7 +125,9 @@ void Account::check_new_quorum(unsigned node, Mask quorate_before) {
     for (const unsigned member : each(ring)) {
         for (const unsigned other :
              each(without(in_reach_of(member) & quorate_before, at(member).ignored))) {
-            expect_safe(has_draft(other) || file(other).votes == file(member).votes ||
+            const bool same_votes = file(other).votes == file(member).votes &&
+                                    file(other).device == file(member).device;
+            expect_safe(has_draft(other) || same_votes ||
                             !cores_->descends(at(other).file, at(member).file),
                         "starting nodes form a second cluster");
         }

@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "tests/reconfig/explorer/device.h"
+
 namespace reconfig::rejoin::explorer {
 
 Cluster::Cluster(Cores& cores) : Account(cores, {}) {
     File first;
     std::copy_n(cores.site().votes.begin(), cores.site().nodes - (cores.site().spare ? 1 : 0),
                 first.votes.begin());
+    first.device = cores.site().device;
     state_.lawful = cores.number(first);
     for (const unsigned node : each(first.listed())) {
         restart(node, state_.lawful);
@@ -52,6 +55,7 @@ void Cluster::split(Mask side) {
 void Cluster::stop(unsigned node) {
     split(bit(node));
     at(node) = stopped(node);
+    state_.voted_for = without(state_.voted_for, bit(node));
     state_.overridden = without(state_.overridden, bit(node));
     state_.witnesses = without(state_.witnesses, bit(node));
     state_.starting = without(state_.starting, bit(node));
@@ -72,7 +76,7 @@ void Cluster::load(unsigned node, FileNo number) {
     }
 }
 
-void Cluster::edit(const Move& move) {
+FileNo Cluster::write(const Move& move) {
     const Mask ring = at(move.node).ring;
     File next = file(move.node);
     next.version = std::max(next.version, cores_->file(at(move.node).tree).version) + 1;
@@ -86,17 +90,26 @@ void Cluster::edit(const Move& move) {
         next.votes[node] = 1;
     }
     next.asleep &= move.change == Move::Change::kEqualVotes ? Mask{0} : next.listed();
+    if (site().device != Device::kNone) {
+        next = with_device_part(*this, move, next);
+    }
     state_.diverged = state_.diverged || (state_.restored != 0 && is_outdated(move.node));
     const FileNo number = cores_->number(next);
-    const bool draft = has_draft(move.node)
-                           ? ring == 0 || quorum(move.node) != Quorum::kOverride
-                           : ring == 0 && !file(move.node).is_majority(bit(move.node));
-    if (next.edit != 0 && draft) {
+    const bool draft = has_draft(move.node) ? ring == 0 || quorum(move.node) != Quorum::kOverride
+                                            : quorum(move.node) == Quorum::kNone &&
+                                                  !file(move.node).is_majority(bit(move.node));
+    if (next.edit != 0 && draft && !next.committed) {
         state_.drafts |= bit(next.edit);
     }
     for (const unsigned added : each(without(next.listed(), file(move.node).listed()))) {
         at(added).file = at(added).file == 0 ? number : at(added).file;
     }
+    return number;
+}
+
+void Cluster::edit(const Move& move) {
+    const Mask ring = at(move.node).ring;
+    const FileNo number = write(move);
     install_on(ring, number);
     if (ring == 0) {
         restart(move.node, number);
@@ -160,6 +173,30 @@ void Cluster::restore(const Move& move) {
     state_.restored = std::exchange(state_.imaged, Mask{0});
 }
 
+void Cluster::override_on(unsigned node) {
+    state_.diverged = state_.diverged || (has(state_.restored, node) && is_outdated(node));
+    state_.overridden |= at(node).ring;
+    state_.starting = without(state_.starting, bit(node));
+}
+
+// As pvecm does it. Without quorum, the members first take the device out of their own files, and
+// the tree gets a further version under the override.
+void Cluster::remove_device(std::uint8_t node) {
+    const bool on_hosts = quorum(node) == Quorum::kNone;
+    edit({Move::Kind::kEdit, node, 0, Move::Change::kDevice});
+    const FileNo number = at(node).file;
+    settle();
+    if (at(node).file == number && quorum(node) == Quorum::kNone) {
+        override_on(node);
+        settle();
+    }
+    const bool stays_draft = has_draft(node) && quorum(node) != Quorum::kOverride &&
+                             site().installer != Installer::kCfsd;
+    if (at(node).file == number && on_hosts && !stays_draft) {
+        edit({Move::Kind::kApply, node, 0, Move::Change::kDevice});
+    }
+}
+
 void Cluster::act(const Move& move) {
     switch (move.kind) {
         case Move::Kind::kCut:
@@ -189,11 +226,20 @@ void Cluster::act(const Move& move) {
         case Move::Kind::kNewDisk:
             return restore(move);
         case Move::Kind::kOverride:
-            state_.diverged =
-                state_.diverged || (has(state_.restored, move.node) && is_outdated(move.node));
-            state_.overridden |= at(move.node).ring;
-            state_.starting = without(state_.starting, bit(move.node));
+            return override_on(move.node);
+        case Move::Kind::kLoseDevice:
+            state_.without_device = move.others;
             return;
+        case Move::Kind::kJoin:
+            edit({Move::Kind::kEdit, move.node, move.others, Move::Change::kListing});
+            settle();
+            return restart(each(move.others).front(), at(each(move.others).front()).file);
+        case Move::Kind::kRemoveDevice:
+            return remove_device(move.node);
+        case Move::Kind::kRemoveDeviceAndDie:
+            at(move.node).tree = write({move.kind, move.node, 0, Move::Change::kDevice});
+            at(move.node).file = at(move.node).tree;
+            return stop(move.node);
         case Move::Kind::kCopy:
             at(move.node).tree = 0;
             return restart(move.node, at(each(move.others).front()).file);
@@ -221,9 +267,13 @@ void Cluster::play(const Move& move) {
         site().sleeps &&
         (state_.may_need_command || move.kind == Move::Kind::kOverride ||
          move.kind == Move::Kind::kEditByHand || move.change == Move::Change::kEqualVotes);
+    const Situation before(*cores_, state_);
     act(move);
     settle();
     check_needs_no_command();
+    if (site().device != Device::kNone) {
+        check_device(before, move);
+    }
 }
 
 // ---- what the nodes do
@@ -245,8 +295,9 @@ void Cluster::settle() {
         for (const unsigned node : each(running())) {
             account(node);
         }
-        changed = any(&Cluster::finish_start) || any(&Cluster::fetch) || any(&Cluster::install) ||
-                  any(&Cluster::drop_member) || any(&Cluster::merge);
+        changed = withdraw_vote() || any(&Cluster::finish_start) || any(&Cluster::give_up_quorum) ||
+                  any(&Cluster::fetch) || any(&Cluster::install) || any(&Cluster::drop_member) ||
+                  any(&Cluster::merge) || cast_vote();
     }
     expect(rounds < kRoundsMax, "the nodes never come to rest");
     check_service();
@@ -266,7 +317,8 @@ bool Cluster::exchange(bool members_only) {
     bool changed = false;
     for (const unsigned node : each(running())) {
         Node& own = at(node);
-        View view{own.core, {}, {}, own.ring, quorum(node), own.met_others};
+        View view{
+            own.core, {}, {}, own.ring, quorum(node), own.met_others, has(state_.voted_for, node)};
         const Mask heard = heard_by(node) | askers_of(node);
         for (const unsigned other : each(heard & (members_only ? own.ring : kEveryNode))) {
             view.standings[other] = cores_->standing(at(other).core);
@@ -282,13 +334,24 @@ bool Cluster::exchange(bool members_only) {
 }
 
 bool Cluster::finish_start(unsigned node) {
-    if (!has(state_.starting, node) || decisions_[node].stays_out) {
+    if (!has(state_.starting, node) || decisions_[node].stays_out ||
+        decisions_[node].gives_up_quorum) {
         return false;
     }
     expect_safe(at(node).successors == 0, "a keeper gains quorum after a takeover");
     const Mask before = quorate();
     state_.starting = without(state_.starting, bit(node));
     check_new_quorum(node, before);
+    return true;
+}
+
+// An override has the last word.
+bool Cluster::give_up_quorum(unsigned node) {
+    if (!decisions_[node].gives_up_quorum || quorum(node) == Quorum::kNone ||
+        has(state_.overridden, node)) {
+        return false;
+    }
+    state_.starting |= bit(node);
     return true;
 }
 
@@ -299,10 +362,12 @@ bool Cluster::fetch(unsigned node) {
     }
     const FileNo number = at(decision.about).file;
     expect_safe(!has_draft(decision.about), "a draft travels");
-    expect_safe(decision.saves || cores_->descends(number, at(node).file),
+    expect_safe(decision.saves || cores_->descends(number, at(node).file) ||
+                    is_twin_of(*cores_, at(node).file, number),
                 "an edit is replaced without a copy");
     expect_safe(quorum(node) != Quorum::kMajority || has(at(node).ring, decision.about) ||
-                    (has(state_.restored, node) && is_keeper(node)),
+                    (has(state_.restored, node) && is_keeper(node)) ||
+                    may_yield(*this, node, decision.about),
                 "a majority takes a file from outside");
     if (quorum(decision.about) == Quorum::kMajority) {
         state_.overridden = without(state_.overridden, bit(node));
@@ -365,7 +430,33 @@ bool Cluster::merge(unsigned node) {
     return false;
 }
 
+// The previous vote counts until the device has judged a new ring.
+bool Cluster::withdraw_vote() {
+    const Mask lost =
+        state_.voted_for != 0 ? without(state_.voted_for, choice_of_device(*this)) : 0;
+    state_.voted_for = without(state_.voted_for, lost);
+    return lost != 0;
+}
+
+// It is slower than the nodes. Like a starting node, one that stays out gains no quorum by it.
+bool Cluster::cast_vote() {
+    const Mask gained = without(choice_of_device(*this), state_.voted_for);
+    state_.starting |= gained != 0 ? without(gained, quorate()) : Mask{0};
+    state_.voted_for |= gained;
+    return gained != 0;
+}
+
 // ---- what the nodes report
+
+void Cluster::check_device(const Situation& before, const Move& move) {
+    const Mask removed = those(running(), [this](unsigned node) {
+        return decisions_[node].finding == Notice::Kind::kRemoved;
+    });
+    for (const char* broken :
+         {harm_to_working_ring(before, move, *this, removed), wrong_side(*this)}) {
+        expect(broken == nullptr, broken);
+    }
+}
 
 // A removed node has to leave in any case.
 void Cluster::check_needs_no_command() {

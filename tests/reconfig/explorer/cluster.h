@@ -1,6 +1,6 @@
 // Cluster: what a fault or an administrator's action makes of a situation.
 //
-// Rings, votequorum and the tree are models; messages arrive at once.
+// Rings, votequorum, the device and the tree are models; messages arrive at once.
 #pragma once
 
 #include "tests/reconfig/explorer/account.h"
@@ -28,22 +28,29 @@ class Cluster : public Account {
     void stop(unsigned node);
     void restart(unsigned node, FileNo number);
     void load(unsigned node, FileNo number);
+    [[nodiscard]] FileNo write(const Move& move);
     void edit(const Move& move);
     void install_on(Mask ring, FileNo number);
     void boot_late(unsigned node);
     void change_sleepers(unsigned node, Mask asleep);
     void retire(unsigned node);
     void restore(const Move& move);
+    void override_on(unsigned node);
+    void remove_device(std::uint8_t node);
 
     void settle();
     bool exchange(bool members_only);
     [[nodiscard]] bool finish_start(unsigned node);
+    [[nodiscard]] bool give_up_quorum(unsigned node);
     [[nodiscard]] bool fetch(unsigned node);
     [[nodiscard]] bool install(unsigned node);
     [[nodiscard]] bool drop_member(unsigned node);
     [[nodiscard]] bool merge(unsigned node);
+    [[nodiscard]] bool withdraw_vote();
+    [[nodiscard]] bool cast_vote();
 
     void check_needs_no_command();
+    void check_device(const Situation& before, const Move& move);
     void check_finding(unsigned node);
 
     std::array<Decision, kNodesMax> decisions_{};

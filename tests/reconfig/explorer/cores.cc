@@ -36,6 +36,13 @@ unsigned File::votes_of(Mask nodes) const {
     return sum;
 }
 
+unsigned File::device_votes() const {
+    if (device == Device::kLms) {
+        return static_cast<unsigned>(each(listed()).size()) - 1;
+    }
+    return device == Device::kFfsplit ? 1 : 0;
+}
+
 FileNo Cores::number(const File& file) {
     const auto [entry, added] = file_numbers_.try_emplace(file, static_cast<FileNo>(files_.size()));
     if (added) {
@@ -49,6 +56,14 @@ bool Cores::descends(FileNo file, FileNo ancestor) const {
     return file == ancestor || (file != 0 && descends(files_[file].parent, ancestor));
 }
 
+bool Cores::has_dropped_device(FileNo file, FileNo ancestor) const {
+    if (file == ancestor || files_[ancestor].device_votes() == 0 || !descends(file, ancestor)) {
+        return false;
+    }
+    return files_[file].device == Device::kNone ||
+           has_dropped_device(files_[file].parent, ancestor);
+}
+
 const Setup& Cores::setup(unsigned node, FileNo number) {
     Setup& found = setups_[{node, number}];
     if (found.nodes.empty()) {
@@ -58,8 +73,9 @@ const Setup& Cores::setup(unsigned node, FileNo number) {
                  site_.sealed,
                  std::to_string(number),
                  {},
-                 0,
+                 file(number).device_votes(),
                  site_.installer == Installer::kCfsd};
+        found.committed = file(number).committed;
         found.keeper = site_.sleeps && file(number).votes[node] > 1;
         for (const unsigned listed : each(file(number).listed())) {
             found.nodes.push_back({NodeId{listed + 1}, {}, {}, file(number).votes[listed]});
@@ -145,7 +161,7 @@ Decision Cores::decide(const View& view) {
     const Setup& own = setup(next.node, next.file);
     const Peers heard = peers(view, file(next.file).listed());
     const Peers unlisted = peers(view, without(bit(site_.nodes) - 1U, file(next.file).listed()));
-    RingState ring{view.quorum, false, {}};
+    RingState ring{view.quorum, view.device_votes, {}};
     for (const unsigned node : each(view.ring)) {
         const FileNo runs = node == next.node ? next.file : core(view.standings[node]).file;
         ring.members.push_back({NodeId{node + 1}, file(runs).version});
@@ -161,7 +177,8 @@ Decision Cores::decide(const View& view) {
         decision.saves =
             plan_installation({own.text, own.version}, fetched) == Installation::kSaveAndReplace;
     }
-    decision.stays_out = rules.stays_out(newer, view.met_others != 0);
+    decision.stays_out = rules.stays_out(newer, view.met_others);
+    decision.gives_up_quorum = rules.gives_up_quorum();
     for (const auto& [node, peer] : heard) {
         decision.refuses[raw(node) - 1] =
             decision.stays_out && !peer.membership ? Refusal::kOwn : rules.refusal(peer);

@@ -38,14 +38,18 @@ struct ByteHash {
 // What copies the file of the shared tree to the hosts.
 enum class Installer : std::uint8_t { kCfsd, kOther, kNone };
 
+// The algorithm of the quorum device.
+enum class Device : std::uint8_t { kNone, kFfsplit, kLms };
+
 struct Site {
     unsigned nodes = 3;
     bool spare = false;  // the last node is not listed at first
     bool sealed = true;
     Installer installer = Installer::kCfsd;
     std::array<unsigned, kNodesMax> votes{1, 1, 1, 1};  // at first
-    bool sleeps = false;   // nodes may sleep; one with more than one vote is then a keeper
-    unsigned reserve = 0;  // the votes that a lone keeper gets beyond a bare majority
+    bool sleeps = false;            // nodes may sleep; one with more than one vote is then a keeper
+    unsigned reserve = 0;           // the votes that a lone keeper gets beyond a bare majority
+    Device device = Device::kNone;  // at first
 };
 
 struct File {
@@ -54,10 +58,18 @@ struct File {
     FileNo parent = 0;
     unsigned edit = 0;  // counts the edits of a story from 1
     Mask asleep = 0;
+    Device device = Device::kNone;
+    bool by_device = false;  // the ring that wrote it had a majority only with the device
+    bool committed = false;  // see Setup; only set where there is or was a device
 
     [[nodiscard]] Mask listed() const;
     [[nodiscard]] unsigned votes_of(Mask nodes) const;
-    [[nodiscard]] bool is_majority(Mask nodes) const {
+    [[nodiscard]] unsigned device_votes() const;
+    [[nodiscard]] unsigned expected() const { return votes_of(listed()) + device_votes(); }
+    // Even if the device does not vote for them.
+    [[nodiscard]] bool is_majority(Mask nodes) const { return 2 * votes_of(nodes) > expected(); }
+    // With the device left out of the sum.
+    [[nodiscard]] bool is_majority_of_nodes(Mask nodes) const {
         return 2 * votes_of(nodes) > votes_of(listed());
     }
 
@@ -71,7 +83,8 @@ struct View {
     std::array<Refusal, kNodesMax> refused{};
     Mask ring = 0;
     Quorum quorum = Quorum::kNone;
-    std::uint16_t met_others = 0;
+    bool met_others = false;
+    bool device_votes = false;
 
     friend bool operator==(const View&, const View&) = default;
 };
@@ -84,6 +97,7 @@ struct Decision {
     Remedy remedy{};
     bool saves = false;  // a fetch keeps a lasting copy of the running file
     bool stays_out = false;
+    bool gives_up_quorum = false;
 };
 
 class Cores {
@@ -94,6 +108,8 @@ class Cores {
     [[nodiscard]] FileNo number(const File& file);
     [[nodiscard]] const File& file(FileNo number) const { return files_[number]; }
     [[nodiscard]] bool descends(FileNo file, FileNo ancestor) const;
+    // Whether `file` descends from `ancestor`, which has a device, by way of a file without one.
+    [[nodiscard]] bool has_dropped_device(FileNo file, FileNo ancestor) const;
 
     // With what the state `before` has stored; 0: nothing.
     [[nodiscard]] CoreNo start(unsigned node, FileNo file, CoreNo before);

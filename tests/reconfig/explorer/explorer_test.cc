@@ -10,15 +10,16 @@ namespace reconfig::rejoin::explorer {
 namespace {
 
 constexpr unsigned kAnyLength = 100;
+constexpr unsigned kOnlySealedWithCfsd = 1;
 
 // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
 bool full() { return std::getenv("QUORATE_FULL") != nullptr; }
 
 // Sealed or not, with each installer. Sleeping needs a seal and an installer.
-void expect_no_story(Site site, const Bounds& bounds) {
+void expect_no_story(Site site, const Bounds& bounds, unsigned variants = 6) {
     std::size_t states = 0;
     std::size_t with_commands = 0;
-    for (unsigned variant = 0; variant < (site.sleeps ? 2 : 6); ++variant) {
+    for (unsigned variant = 0; variant < (site.sleeps ? 2 : variants); ++variant) {
         site.sealed = variant < 3;
         site.installer = static_cast<Installer>(variant % 3);
         const Result result = explore(site, bounds);
@@ -47,6 +48,25 @@ TEST(ConfigExplorer, UnequalVotes) {
 TEST(ConfigExplorer, ThreeNodesAndASpare) { expect_no_story({4, true}, {1, full() ? 7U : 4U}); }
 TEST(ConfigExplorer, FourNodesAndOneEdit) { expect_no_story({4}, {1, full() ? 6U : 3U}); }
 TEST(ConfigExplorer, FourNodesAndTwoEdits) { expect_no_story({4}, {2, full() ? 5U : 3U}); }
+
+TEST(DeviceExplorer, TwoNodes) {
+    expect_no_story({.nodes = 2, .device = Device::kFfsplit}, full() ? Bounds{3, 8} : Bounds{2, 7});
+}
+TEST(DeviceExplorer, TwoNodesAndASpare) {
+    expect_no_story({.spare = true, .device = Device::kFfsplit}, {4, full() ? 6U : 5U});
+}
+// Six moves replace a node and let the old one return.
+TEST(DeviceExplorer, TwoNodesAndASpareWithCfsd) {
+    expect_no_story({.spare = true, .device = Device::kFfsplit}, {4, full() ? 7U : 6U},
+                    kOnlySealedWithCfsd);
+}
+TEST(DeviceExplorer, ThreeNodes) {
+    expect_no_story({.device = Device::kLms}, {2, full() ? 6U : 5U});
+}
+TEST(DeviceExplorer, ThreeNodesAndASpareWithCfsd) {
+    expect_no_story({.nodes = 4, .spare = true, .device = Device::kLms}, {3, full() ? 6U : 4U},
+                    kOnlySealedWithCfsd);
+}
 
 TEST(SleepExplorer, TwoNodes) {
     expect_no_story({.nodes = 2, .sleeps = true},

@@ -22,6 +22,38 @@ void add_edits(const Situation& now, Move edit, std::vector<Move>& found) {
     }
 }
 
+// With a device, the administrator gives pvecm's commands, or takes the device out by hand.
+void add_commands(const Situation& now, std::uint8_t node, std::vector<Move>& found) {
+    const File& file = now.file(node);
+    const Mask ring = now.at(node).ring;
+    const Quorum quorum = now.quorum(node);
+    if (file.device != Device::kNone && ring == 0) {
+        found.push_back({kEditByHand, node, 0, Move::Change::kDevice});
+    } else if (file.device != Device::kNone &&
+               (quorum != Quorum::kNone || !now.can_override(node))) {
+        found.push_back({kRemoveDevice, node});
+    }
+    if (quorum == Quorum::kNone) {
+        return;
+    }
+    if (file.device != Device::kNone && ring == bit(node) && quorum == Quorum::kMajority &&
+        now.site().installer == Installer::kCfsd) {
+        found.push_back({kRemoveDeviceAndDie, node});
+    }
+    if (file.device == Device::kNone && ring == file.listed() && ring != bit(node)) {
+        found.push_back({kEdit, node, 0, Move::Change::kDevice});
+    }
+    found.push_back({kEdit, node});
+    for (const unsigned other : each(without(bit(now.site().nodes) - 1U, ring))) {
+        if (has(file.listed(), other)) {
+            found.push_back({kEdit, node, bit(other), Move::Change::kListing});
+        } else if (now.at(other).file == 0 &&
+                   has(now.state().cut, other) == has(now.state().cut, node)) {
+            found.push_back({kJoin, node, bit(other)});
+        }
+    }
+}
+
 // pvecm needs a majority without an override, in which all awake nodes run one file.
 void add_nights(const Situation& now, std::uint8_t node, const Bounds& bounds,
                 std::vector<Move>& found) {
@@ -51,20 +83,26 @@ void add_restores(const Situation& now, std::uint8_t node, std::vector<Move>& fo
 }
 
 // Nodes differ only in their ids and in Site::votes until one has slept, so the first edit of such
-// a story is always made on node 1.
+// a story is always made on node 1. A device favours that node, so node 2 may begin too.
 void add_moves_of(const Situation& now, std::uint8_t node, const Bounds& bounds,
                   std::vector<Move>& found) {
     const State& state = now.state();
     const bool runs = now.at(node).ring != 0;
-    const bool may_edit =
-        state.edits < bounds.edits && (state.edits != 0 || state.nights != 0 || node == 0);
+    const bool device = now.site().device != Device::kNone;
+    const bool may_edit = state.edits < bounds.edits &&
+                          (state.edits != 0 || state.nights != 0 || node <= (device ? 1 : 0)) &&
+                          without(now.at(node).ring, now.with_file_of(node)) == 0;
+    const bool stuck = runs && now.quorum(node) == Quorum::kNone;
     found.push_back({runs ? kStop : kStart, node});
-    if (runs && now.quorum(node) == Quorum::kNone) {
+    if (stuck && now.can_override(node)) {
         found.push_back({kOverride, node});
-    } else if (may_edit && without(now.at(node).ring, now.with_file_of(node)) == 0) {
+    }
+    if (may_edit && device) {
+        add_commands(now, node, found);
+    } else if (may_edit && !stuck) {
         add_edits(now, {runs ? kEdit : kEditByHand, node}, found);
     }
-    if (!runs && now.is_keeper(node)) {
+    if (!runs && (now.is_keeper(node) || now.file(node).device != Device::kNone)) {
         found.push_back({kBootLate, node});  // any other node gains no quorum alone
     }
     if (now.site().sleeps) {
@@ -72,6 +110,18 @@ void add_moves_of(const Situation& now, std::uint8_t node, const Bounds& bounds,
     }
     if (bounds.restores && state.restored == 0) {
         add_restores(now, node, found);
+    }
+}
+
+// It is down, or only one side of the cut reaches it, or it is back.
+void add_device_faults(const Situation& now, std::vector<Move>& found) {
+    const auto all = static_cast<Mask>(bit(now.site().nodes) - 1U);
+    const Mask cut = now.state().cut;
+    for (Mask lost = 0; lost <= all; ++lost) {
+        if (lost != now.state().without_device &&
+            (lost == 0 || lost == all || lost == cut || lost == without(all, cut))) {
+            found.push_back({kLoseDevice, 0, lost});
+        }
     }
 }
 
@@ -95,27 +145,32 @@ std::array<unsigned, kNodesMax> votes_while(const Site& site, const File& file, 
 std::string text(const Move& move) {
     const std::string node = names(bit(move.node));
     const std::string others = names(move.others);
-    const std::array<std::string, 4> changes{"an option", "own votes", "the entry of " + others,
-                                             "all votes to 1"};
+    const std::array<std::string, 5> changes{"an option", "own votes", "the entry of " + others,
+                                             "all votes to 1", "the entry of the device"};
     const std::string edit = "edit " + changes[static_cast<unsigned>(move.change)] + " on " + node;
-    const std::array<std::string, 18> texts{others.empty() ? "heal" : "cut off " + others,
-                                            "stop " + node,
-                                            "start " + node,
-                                            "boot " + node + " behind a late port",
-                                            "take an image of " + node,
-                                            "override on " + node,
-                                            edit,
-                                            edit + " by hand",
-                                            "copy the file of " + others + " to " + node,
-                                            "apply on " + node,
-                                            "leave on " + node,
-                                            "restart " + node + " without its files",
-                                            "sleep " + node,
-                                            "wake " + node,
-                                            "remove " + node + ", which leaves",
-                                            "restore " + node,
-                                            "restore only the file of " + node,
-                                            "restore the file of " + node + " to a new disk"};
+    const std::array<std::string, 22> texts{
+        others.empty() ? "heal" : "cut off " + others,
+        "stop " + node,
+        "start " + node,
+        "boot " + node + " behind a late port",
+        "take an image of " + node,
+        others.empty() ? "all reach the device" : "part the device from " + others,
+        "override on " + node,
+        edit,
+        edit + " by hand",
+        "copy the file of " + others + " to " + node,
+        "apply on " + node,
+        "leave on " + node,
+        "restart " + node + " without its files",
+        "sleep " + node,
+        "wake " + node,
+        "remove " + node + ", which leaves",
+        "restore " + node,
+        "restore only the file of " + node,
+        "restore the file of " + node + " to a new disk",
+        "add " + others + " on " + node,
+        "remove the device on " + node,
+        "remove the device on " + node + ", which loses power"};
     return texts[static_cast<unsigned>(move.kind)];
 }
 
@@ -125,6 +180,9 @@ std::vector<Move> moves_in(const Situation& now, const Bounds& bounds) {
         if (side != now.state().cut) {
             found.push_back({kCut, 0, side});
         }
+    }
+    if (now.site().device != Device::kNone) {
+        add_device_faults(now, found);
     }
     for (std::uint8_t node = 0; node < kNodesMax; ++node) {
         if (now.at(node).file != 0) {

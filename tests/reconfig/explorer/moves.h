@@ -15,6 +15,7 @@ struct Move {
         kStart,
         kBootLate,  // the node runs for almost 30 s before it hears anybody
         kImage,
+        kLoseDevice,  // all nodes but `others` reach it from now on
         // From here on, an administrator changes something.
         kOverride,
         kEdit,
@@ -29,8 +30,11 @@ struct Move {
         kRestore,      // the whole image
         kRestoreFile,  // only the image's /etc/corosync
         kNewDisk,      // the same, on an empty disk
+        kJoin,         // a new machine is added, and starts
+        kRemoveDevice,
+        kRemoveDeviceAndDie,  // the power fails before totemd has loaded the file
     };
-    enum class Change : std::uint8_t { kOptions, kVotes, kListing, kEqualVotes };
+    enum class Change : std::uint8_t { kOptions, kVotes, kListing, kEqualVotes, kDevice };
     Kind kind{};
     std::uint8_t node = 0;
     Mask others = 0;  // cut off, added or removed, or the source of the copy

@@ -24,7 +24,9 @@ std::string Situation::text() const {
     std::string lines;
     for (const unsigned node : each(running())) {
         lines += "  node " + names(bit(node)) + ": version " + std::to_string(file(node).version) +
-                 " listing " + names(file(node).listed()) + ", ring " + names(at(node).ring) +
+                 " listing " + names(file(node).listed()) +
+                 (file(node).device != Device::kNone ? " and the device" : "") + ", ring " +
+                 names(at(node).ring) + (has(state_.voted_for, node) ? ", with its vote" : "") +
                  (has(quorate(), node) ? ", quorate\n" : "\n");
     }
     return lines;
@@ -36,7 +38,8 @@ Node Situation::stopped(unsigned node) const {
             .file = own.file,
             .tree = own.tree,
             .ignored = own.ignored,
-            .left_behind = own.left_behind};
+            .left_behind = own.left_behind,
+            .refused = own.refused};
 }
 
 Mask Situation::running() const {
@@ -54,14 +57,17 @@ Mask Situation::with_file_of(unsigned node) const {
 
 // Each member brings the votes of its own file, and the highest expected votes count.
 Quorum Situation::quorum(unsigned node) const {
-    QuorumFacts votes{.configured = file(node).votes_of(kEveryNode)};
+    QuorumFacts votes{.configured = file(node).expected()};
     for (const unsigned member : each(at(node).ring)) {
         votes.present += file(member).votes[member];
-        votes.expected = std::max<std::uint64_t>(votes.expected, file(member).votes_of(kEveryNode));
+        votes.expected = std::max<std::uint64_t>(votes.expected, file(member).expected());
         votes.by_file += file(node).votes[member];
         votes.raised = votes.raised || file(member).votes[member] > file(node).votes[member];
     }
-    votes.expected = (state_.overridden & at(node).ring) != 0 ? votes.present : votes.expected;
+    const unsigned device = file(node).device_votes();
+    votes.expected =
+        (state_.overridden & at(node).ring) != 0 ? votes.present + device : votes.expected;
+    votes.present += has(state_.voted_for, node) ? device : 0;
     votes.quorate = 2 * votes.present > votes.expected && !has(state_.starting, node);
     return quorum_of(votes);
 }

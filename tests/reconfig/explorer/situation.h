@@ -28,9 +28,12 @@ struct Node {
     bool met_others = false;
     Mask outvoted = 0;  // absent from its last majority since its start
     Mask ignored = 0;   // outvoted nodes that it has heard with another file
-    // The next two are only set where nodes sleep, and are wide to avoid padding.
-    std::uint16_t left_behind = 0;  // as `outvoted`, but it outlasts a restart
-    std::uint16_t successors = 0;  // those that it has heard with an override, as a starting keeper
+    // The next two are only set where nodes sleep.
+    Mask left_behind = 0;  // as `outvoted`, but it outlasts a restart
+    Mask successors = 0;   // those that it has heard with an override, as a starting keeper
+    // The next two are only set with a device.
+    Mask outlasted = 0;  // it has had quorum ever since it last shared a ring with these
+    Mask refused = 0;    // it has rightly kept its file against theirs, and stored that
 
     friend bool operator==(const Node&, const Node&) = default;
 };
@@ -46,7 +49,7 @@ struct State {
     Mask drafts = 0;     // by File::edit
     std::uint8_t edits = 0;
     FileNo served = 0;  // the file of `service`
-    Mask starting = 0;  // these have not been allowed any quorum since their start
+    Mask starting = 0;  // these are allowed no quorum yet, or have given it up
     Mask imaged = 0;    // the node whose earlier state is `image`
     Node image{};
     Mask restored = 0;
@@ -56,6 +59,9 @@ struct State {
     // After a restore, a side has changed an old file, or has quorum by it without a keeper.
     // Or a new disk has lost the mark of a forced file. Only the commands are judged then.
     bool diverged = false;
+    // These two are wide to avoid padding.
+    std::uint16_t without_device = 0;  // these cannot reach it
+    std::uint16_t voted_for = 0;       // by the device
 
     friend bool operator==(const State&, const State&) = default;
 };
@@ -67,6 +73,7 @@ class Situation {
     [[nodiscard]] const State& state() const { return state_; }
     [[nodiscard]] const Site& site() const { return cores_->site(); }
     [[nodiscard]] const Node& at(unsigned node) const { return state_.nodes[node]; }
+    [[nodiscard]] const Cores& cores() const { return *cores_; }
     [[nodiscard]] const File& file(unsigned node) const { return cores_->file(at(node).file); }
     [[nodiscard]] bool has_draft(unsigned node) const {
         return has(state_.drafts, file(node).edit);
@@ -82,6 +89,10 @@ class Situation {
     [[nodiscard]] Mask in_reach_of(unsigned node) const;
     [[nodiscard]] Mask with_file_of(unsigned node) const;
     [[nodiscard]] Quorum quorum(unsigned node) const;
+    // votequorum always expects the device's votes, so they can outweigh an override.
+    [[nodiscard]] bool can_override(unsigned node) const {
+        return file(node).votes_of(at(node).ring) > file(node).device_votes();
+    }
     [[nodiscard]] Mask quorate() const;
     [[nodiscard]] bool healed() const;
     // Each node is in a ring with all running nodes that it lists, and they have one file.
