@@ -88,9 +88,13 @@ class MapSettings(files.FilesTest):
         harness.wait_text("the new log", lambda: lab.run(1, "cat", "/run/ring.log", check=False), "totem.token is 4000")
         self.wait_votes(1, "Total votes: 3")
 
+        lab.tool(1, "corosync-quorumtool", "-v", "1")
         self.change(2, "-s quorum.expected_votes u32 5")
         self.wait_votes(2, "Expected votes: 5")
         self.assertTrue(self.warns(2))
+        said = self.pvecm(2, "explain", check=False)
+        self.assertNotIn("expected_votes in corosync.conf", said)
+        self.assertIn("Expected votes: 5 in force, 2 configured.", said)
 
 
 if __name__ == "__main__":

@@ -125,6 +125,36 @@ TEST(Explain, SaysWhetherANodeCanBeRebooted) {
     EXPECT_EQ(program.run({"explain", "-without", "pve2"}), 1);
 }
 
+void expect_votes_in_file(Program& program, const std::string& line) {
+    std::string text = "totem {\nversion: 2\n}\nquorum {\nprovider: corosync_votequorum\n" + line +
+                       "}\nnodelist {\n";
+    for (const std::string id : {"1", "2", "3"}) {
+        text.append("node {\nnodeid: ").append(id).append("\nring0_addr: 10.81.0.1").append(id);
+        text += "\n}\n";
+    }
+    write_file(program.config.path(), text + "}\n");
+}
+
+TEST(Explain, WarnsOfTooFewExpectedVotesAndMonitoringDoesNot) {
+    Program program;
+    for (const char* line : {"", "expected_votes: 3\n"}) {
+        expect_votes_in_file(program, line);
+        EXPECT_EQ(program.run({"explain"}), 0);
+        EXPECT_EQ(program.out.find("expected_votes"), std::string::npos) << program.out;
+    }
+    expect_votes_in_file(program, "expected_votes: 1\n");
+    program.cluster.view.configured_votes = 1;
+    for (const char* form : {"-last=0", "-json"}) {
+        EXPECT_EQ(program.run({"explain", form}), 0);
+        expect_in(program.out, {"corosync.conf:6: 1 votes are expected, and the nodes have 3: two "
+                                "partitions that start separately can both be quorate. Remove"});
+    }
+    expect_in(program.out, {R"("problems": [])", R"("warnings": [])"});
+    EXPECT_EQ(program.run({"health"}), 0);
+    EXPECT_EQ(program.run({"status"}), 0);
+    EXPECT_EQ(program.run({"wait-quorum", "-timeout", "0"}), 0);
+}
+
 // cfsd has failed at boot, before it had a database, and a stray file lies in its mount point.
 TEST(Health, KnowsThatAnEnabledCfsdIsMeantToRun) {
     Program program;

@@ -34,6 +34,13 @@ std::string timers_note(const Snapshot& snapshot) {
     return found == snapshot.ring.keys.end() ? "" : found->second + '.';
 }
 
+std::string votes_note(const Snapshot& snapshot) {
+    return snapshot.votes_warning.empty()
+               ? ""
+               : "Check expected_votes: " + printable_path(snapshot.votes_warning) +
+                     ". Remove that line, or correct it.";
+}
+
 // A large cluster has a sighting by every node; --json has them all.
 std::string finding_text(const Sentences& say, const ::health::Finding& finding, Tense tense) {
     constexpr std::size_t kEvidenceMax = 6;
@@ -181,8 +188,8 @@ std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
     const bool full =
         snapshot.files.writable && has(snapshot.health.problems, ::health::Cause::kFilesFull);
     const std::string files = full ? "/etc/pve is full." : files_sentence(snapshot.files);
-    for (const std::string& line :
-         {say.quorum(), files, timers_note(snapshot), records_note(snapshot)}) {
+    for (const std::string& line : {say.quorum(), files, timers_note(snapshot),
+                                    records_note(snapshot), votes_note(snapshot)}) {
         text += line.empty() ? "" : line + '\n';
     }
     text += snapshot.health.problems.empty() ? "No problem is known now.\n" : "";
@@ -215,6 +222,7 @@ std::string explanation_json(const Snapshot& snapshot, std::size_t count) {
                                 {"text", Sentences(snapshot).quorum()},
                                 {"note", records_note(snapshot)},
                                 {"timers", timers_note(snapshot)},
+                                {"votes_note", votes_note(snapshot)},
                                 {"members", nodes_json(snapshot, snapshot.facts.members())},
                                 {"missing", nodes_json(snapshot, snapshot.facts.missing())}};
     json.update(health_json(snapshot));

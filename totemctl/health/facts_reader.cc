@@ -16,6 +16,7 @@
 #include "totem/host/history.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/read_file.h"
+#include "totemctl/health/host_file.h"
 #include "totemctl/health/load.h"
 #include "totemctl/health/mount_probe.h"
 #include "totemctl/health/own_addresses.h"
@@ -278,6 +279,11 @@ class FactsReader {
         ::health::ConfigFacts& config = facts_->config;
         config.path = sources_->config_path;
         config.changed_in_map = key_text(keys(), totem::kChangedSettingsKey);
+        // The map then has the client's number in place of the file's.
+        if ((config.changed_in_map + ',').find("quorum.expected_votes,") != std::string::npos) {
+            facts_->votes.configured = file_.quorum.expected_votes.value_or(facts_->votes.listed);
+        }
+        snapshot_->votes_warning = expected_votes_warning(file_);
         config.state_directory = state_directory();
         config.backup_path = totem::host::backup_path(config.path, "cfsd");
         config.backup = version_in(text_or_empty(config.backup_path));

@@ -31,6 +31,9 @@ struct Snapshot {
     std::string cfsd_socket;
     NodeNames names;
     std::string records_problem;  // why their file cannot be read; empty if it can, or is absent
+    // What `config check` says of the line expected_votes. It is no finding, since the cluster
+    // works as that line asks, and monitoring is not to turn yellow for it.
+    std::string votes_warning;
     ::health::Facts facts;
     ::health::Health health;
 
