@@ -5,9 +5,16 @@ import re
 import unittest
 
 import files
+import harness
 from harness import OURS, PEERS
 
 CONF = "/etc/corosync/corosync.conf"
+# The part of `quorate-move check` that judges this node's file.
+MOVE_CHECK = """cd "$1/packaging/move"; . node.sh; . node/facts.sh; . checks.sh
+declare -A fact=([node1.id]=1); nodes=(node1) work=$(mktemp -dp /run) programs=$2
+any() { true; }; new_totemd_runs() { true; }; on() { "${@:2}"; }; remark() { echo "$*"; }
+new_totemd() { "$programs/totemd" "$@"; }
+check_configurations"""
 
 
 class ConfigFiles(files.FilesTest):
@@ -39,6 +46,26 @@ class ConfigFiles(files.FilesTest):
             cluster.start(node)
             cluster.wait_members([1, 2], 20)
             self.assertIn("assuming 'secauth: off'", cluster.log(node))
+
+    def test_both_checks_ask_for_the_line_that_a_new_machine_needs_on_knet(self):
+        """The file has ringnumber and no transport, as Puppet writes it."""
+        self.lab = cluster = self.cluster([PEERS, OURS], transport="knet", secauth=True,
+                                          totem="interface {\n  ringnumber: 0\n}")
+        settled = cluster.conf().replace("timestamp: hires", "timestamp: on")
+        self.write_conf(cluster, settled.replace("  transport: knet\n", ""))
+        cluster.start(1)
+        cluster.wait_members([1], 20, quorate=False)
+        advice = "Write 'transport: knet' in section totem"
+        self.assertIn(advice, cluster.run(1, "bash", "-c", MOVE_CHECK, "bash", harness.SOURCE, harness.BIN))
+        cluster.stop(1)
+        cluster.daemons[1] = OURS
+        cluster.start(1)
+        cluster.wait_members([1], 20, quorate=False)
+        self.assertIn(advice, self.pvecm(1, "config", "check", CONF))
+        self.write_conf(cluster, settled)
+        self.assertIn("The file has no problems", self.pvecm(1, "config", "check", CONF))
+        cluster.start(2)
+        cluster.wait_members([1, 2], 20)
 
     def test_quorum_holds_with_a_colon_before_the_brace_and_windows_bytes(self):
         cluster = self.cluster([OURS] * 3)

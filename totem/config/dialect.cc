@@ -167,6 +167,7 @@ class Reading {
     [[nodiscard]] bool missing_secauth();
     void warn_of_crypto(const Key* secauth, bool sealed);
     void assume(const Guess& guess, const std::string& line);
+    void warn_of_new_machines(const std::string& line, const std::string& theirs);
 
     const FlatConfig& flat_;
     Traits traits_;
@@ -187,6 +188,15 @@ void Reading::assume(const Guess& guess, const std::string& line) {
     }
 }
 
+// They have no history.
+void Reading::warn_of_new_machines(const std::string& line, const std::string& theirs) {
+    if (line != theirs) {
+        report_.warning(flat_.line_of("totem.version"),
+                        "a new or reinstalled machine would assume '" + theirs +
+                            "', and could not join. Write '" + line + "' in section totem");
+    }
+}
+
 bool Reading::transport() {
     if (const auto* key = flat_.find("totem.transport")) {
         for (const auto transport : {Transport::kUdp, Transport::kKnet}) {
@@ -199,7 +209,11 @@ bool Reading::transport() {
     }
     const Guess guess = guess_transport(traits_, history_);
     totem_.transport = guess.corosync2 ? Transport::kUdp : Transport::kKnet;
-    assume(guess, std::string{"transport: "} + to_string(totem_.transport));
+    const auto line = [](const Guess& each) {
+        return each.corosync2 ? "transport: udp" : "transport: knet";
+    };
+    assume(guess, line(guess));
+    warn_of_new_machines(line(guess), line(guess_transport(traits_, History::kNone)));
     return true;
 }
 
@@ -216,7 +230,11 @@ void Reading::read_knet() {
 
 bool Reading::missing_secauth() {
     const Guess guess = guess_secauth(traits_, history_);
-    assume(guess, guess.corosync2 ? "secauth: on" : "secauth: off");
+    const auto line = [](const Guess& each) {
+        return each.corosync2 ? "secauth: on" : "secauth: off";
+    };
+    assume(guess, line(guess));
+    warn_of_new_machines(line(guess), line(guess_secauth(traits_, History::kNone)));
     return guess.corosync2;
 }
 

@@ -1,4 +1,5 @@
 // Files as tools write them and people save them, and files that leave transport or secauth open.
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -64,6 +65,23 @@ TEST(MissingLines, CorosyncThreeOnThisHostWins) {
     EXPECT_EQ(totem.assumption,
               "assuming 'secauth: off' because the state directory shows that "
               "corosync 3 ran on this host. Add this line to section totem to settle it");
+}
+
+TEST(MissingLines, AFileThatANewMachineWouldReadDifferentlyGetsAWarning) {
+    const auto advice = [](const std::string& lines, History history) {
+        const auto warnings = parse(with_totem(lines), "f", history).warnings;
+        const auto found = std::ranges::find_if(warnings, [](const Warning& warning) {
+            return warning.text.starts_with("a new or reinstalled machine");
+        });
+        return found == warnings.end() ? "" : found->text.substr(found->text.find("Write"));
+    };
+    EXPECT_EQ(advice(kOfVersion2, History::kCorosync3), "Write 'transport: knet' in section totem");
+    EXPECT_EQ(advice(kOfVersion3, History::kCorosync2), "Write 'transport: udp' in section totem");
+    EXPECT_EQ(advice(" transport: udpu\n", History::kCorosync3),
+              "Write 'secauth: off' in section totem");
+    EXPECT_EQ(advice(kOfVersion3, History::kCorosync3), "");
+    EXPECT_EQ(advice(kOfVersion2, History::kCorosync2), "");
+    EXPECT_EQ(advice(kOfVersion2, History::kNone), "");
 }
 
 TEST(MissingLines, AnEditDoesNotUnsealARingThatWasReadAsSealed) {
