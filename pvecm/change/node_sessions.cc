@@ -150,11 +150,11 @@ Result<NodeSessions, std::string> NodeSessions::open(Context& context, const Clu
     return sessions;
 }
 
-Result<std::vector<Message>, std::string> NodeSessions::call_all(std::string_view request,
-                                                                 const Message& arguments) {
+Result<std::vector<Message>, std::string> NodeSessions::call_all(
+    std::string_view request, const Message& arguments, std::chrono::milliseconds timeout) {
     std::vector<Message> replies;
     for (RemoteHost& host : hosts_) {
-        Reply reply = host.call(request, arguments);
+        Reply reply = host.call(request, arguments, timeout);
         if (!reply) {
             return Unexpected{reply.error()};
         }

@@ -41,7 +41,8 @@ class NodeSessions {
     [[nodiscard]] std::vector<RemoteHost>& hosts() { return hosts_; }
     // One node after the other, until the first error.
     [[nodiscard]] totem::Result<std::vector<Message>, std::string> call_all(
-        std::string_view request, const Message& arguments = {});
+        std::string_view request, const Message& arguments = {},
+        std::chrono::milliseconds timeout = RemoteHost::kReplyTimeout);
 
   private:
     std::vector<RemoteHost> hosts_;

@@ -95,7 +95,7 @@ Reply run_device_tool(std::vector<std::string> words, const std::string& input,
         }
         words.insert(words.end(), {"-c", file});
     }
-    auto data = run_to_end(words, std::chrono::seconds{50});
+    auto data = run_to_end(words, kDeviceToolTimeout);
     remove_file(file);
     if (data && !result.empty()) {
         data = read_text(std::string{kDeviceStore} + '/' + result);
@@ -104,7 +104,7 @@ Reply run_device_tool(std::vector<std::string> words, const std::string& input,
 }
 
 Reply device_state() {
-    if (!run_to_end({kDeviceTool, "-h"}, std::chrono::seconds{10})) {
+    if (!run_to_end({kDeviceTool, "-h"}, kDeviceToolTimeout)) {
         return Unexpected<std::string>{"install the package corosync-qdevice there"};
     }
     return has_device_store() ? Message{{"store", "1"}} : Message{};

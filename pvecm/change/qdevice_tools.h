@@ -1,11 +1,15 @@
 // The certificate tools of corosync-qnetd, run over ssh. The arbiter needs no pvecm.
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "totem/core/result.h"
 
 namespace pvecm {
+
+// On a busy host, pk12util takes minutes to derive its keys.
+inline constexpr std::chrono::minutes kDeviceToolTimeout{5};
 
 // Creates the arbiter's certificate authority if it has none, and returns its certificate. Fails if
 // corosync-qnetd is not running.

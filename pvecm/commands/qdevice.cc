@@ -20,6 +20,8 @@ namespace pvecm {
 
 namespace {
 
+constexpr auto kDeviceStepTimeout = kDeviceToolTimeout + RemoteHost::kReplyTimeout;
+
 void inform(Context& context, const std::string& text) {
     context.out << "\nINFO: " << text << '\n' << std::flush;
 }
@@ -27,8 +29,13 @@ void inform(Context& context, const std::string& text) {
 // Functions here that return a text return their error, or nothing.
 std::string on_all_nodes(NodeSessions& sessions, const std::string& step,
                          const std::string& data = {}) {
-    const auto replies = sessions.call_all("qdevice", {{"step", step}, {"data", data}});
+    const auto replies =
+        sessions.call_all("qdevice", {{"step", step}, {"data", data}}, kDeviceStepTimeout);
     return replies ? std::string{} : replies.error();
+}
+
+Reply device_step(RemoteHost& node, const std::string& step, const std::string& data) {
+    return node.call("qdevice", {{"step", step}, {"data", data}}, kDeviceStepTimeout);
 }
 
 // An explicit expected_votes includes the device's votes.
@@ -58,26 +65,35 @@ void add_device(ConfigChange& change, const std::string& host) {
     editor.set("quorum.device.net.tls", "on");
 }
 
-// Without `archive`, the authority is reached over ssh.
-std::string make_certificates(Context& context, NodeSessions& sessions, const std::string& host,
-                              const std::string& cluster_name,
-                              const std::optional<QnetdArchive>& archive) {
-    if (!archive) {
+struct Authority {
+    std::string host;
+    std::optional<QnetdArchive> archive;  // without one, the host is reached over ssh
+    std::string certificate{};
+};
+
+std::string read_authority(Context& context, Authority& authority) {
+    if (!authority.archive) {
         inform(context, "initializing qnetd server");
     }
-    const auto authority = archive ? archive->authority() : qnetd_authority(host);
-    if (!authority) {
-        return authority.error();
-    }
+    const auto certificate =
+        authority.archive ? authority.archive->authority() : qnetd_authority(authority.host);
+    authority.certificate = certificate ? *certificate : "";
+    return certificate ? "" : certificate.error();
+}
+
+// It begins by stopping the nodes' daemons, and deleting their certificates.
+std::string make_certificates(Context& context, NodeSessions& sessions,
+                              const std::string& cluster_name, const Authority& authority) {
+    const std::optional<QnetdArchive>& archive = authority.archive;
     inform(context, "copying CA cert and initializing on all nodes");
     std::string error = on_all_nodes(sessions, "remove");
-    error = error.empty() ? on_all_nodes(sessions, "init", *authority) : error;
+    error = error.empty() ? on_all_nodes(sessions, "init", authority.certificate) : error;
     if (!error.empty()) {
         return error;
     }
     RemoteHost& self = sessions.hosts().front();
     inform(context, "generating cert request");
-    const Reply request = self.call("qdevice", {{"step", "request"}, {"data", cluster_name}});
+    const Reply request = device_step(self, "request", cluster_name);
     if (!request) {
         return request.error();
     }
@@ -85,22 +101,21 @@ std::string make_certificates(Context& context, NodeSessions& sessions, const st
         inform(context, "copying exported cert request to qnetd server");
     }
     inform(context, "sign and export cluster cert");
-    const auto certificate = archive ? archive->sign(request->text("data"))
-                                     : qnetd_sign(host, cluster_name, request->text("data"));
+    const auto certificate = archive
+                                 ? archive->sign(request->text("data"))
+                                 : qnetd_sign(authority.host, cluster_name, request->text("data"));
     if (!certificate) {
         return certificate.error();
     }
     inform(context, "copy exported CRT");
     inform(context, "import certificate");
-    const Reply bundle = self.call("qdevice", {{"step", "export"}, {"data", *certificate}});
+    const Reply bundle = device_step(self, "export", *certificate);
     if (!bundle) {
         return bundle.error();
     }
     inform(context, "copy and import pk12 cert to all nodes");
     for (RemoteHost& node : std::span{sessions.hosts()}.subspan(1)) {
-        if (const Reply done =
-                node.call("qdevice", {{"step", "import"}, {"data", bundle->text("data")}});
-            !done) {
+        if (const Reply done = device_step(node, "import", bundle->text("data")); !done) {
             return done.error();
         }
     }
@@ -147,6 +162,21 @@ struct DeviceSetup {
     std::optional<QnetdArchive> archive{};
 };
 
+std::string unfinished_setup_text(const Values& values, const ClusterNodes& cluster) {
+    std::string text = cluster.config.quorum.device.model.empty()
+                           ? "\n"
+                           : "\nThe QDevice's vote is gone until the setup has finished, so keep "
+                             "all nodes running.\n";
+    text += "To finish the setup, run: pvecm qdevice setup " +
+            totem::shell_word(values.text("address"));
+    for (const std::string option : {"archive", "network"}) {
+        if (const std::string* value = values.find(option)) {
+            text += " -" + option + ' ' + totem::shell_word(*value);
+        }
+    }
+    return text + " -force";
+}
+
 std::string install_device(Context& context, const Values& values, const ClusterNodes& cluster,
                            StagedChange& change, const DeviceSetup& setup) {
     const std::string* network = values.find("network");
@@ -154,7 +184,7 @@ std::string install_device(Context& context, const Values& values, const Cluster
     if (!sessions) {
         return sessions.error();
     }
-    const auto states = sessions->call_all("qdevice", {{"step", "state"}});
+    const auto states = sessions->call_all("qdevice", {{"step", "state"}}, kDeviceStepTimeout);
     if (!states) {
         return states.error();
     }
@@ -163,16 +193,19 @@ std::string install_device(Context& context, const Values& values, const Cluster
         std::ranges::any_of(*states, [](const Message& one) { return one.has("store"); })) {
         return "QDevice certificate store already initialised, set force to delete!";
     }
+    Authority authority{values.text("address"), setup.archive};
     std::string error = change.begin().value_or("");
-    if (error.empty()) {
-        error = make_certificates(context, *sessions, values.text("address"),
-                                  cluster.config.totem.cluster_name, setup.archive);
+    error = error.empty() ? read_authority(context, authority) : error;
+    if (!error.empty()) {
+        return error;
     }
+    error = make_certificates(context, *sessions, cluster.config.totem.cluster_name, authority);
     if (error.empty()) {
         inform(context, "add QDevice to cluster configuration");
         error = change.run().value_or("");
     }
-    return error.empty() ? start_devices(context, *sessions) : error;
+    error = error.empty() ? start_devices(context, *sessions) : error;
+    return error.empty() ? error : error + unfinished_setup_text(values, cluster);
 }
 
 // The wait for the administrator comes before the lock and the change. A device that is listed but

@@ -162,6 +162,27 @@ class Archive(changes.ChangeTest):
         self.assert_votes([1, 2])
 
     @harness.long_only
+    def test_a_failed_replacement_says_that_the_vote_is_gone(self):
+        lab = self.start_with_nas()
+        self.unpack_while_it_waits()
+        lab.run(2, "mv", TOOLS + "/corosync-qdevice-net-certutil", "/run/tool")
+        lab.write(2, TOOLS + "/corosync-qdevice-net-certutil", '#!/bin/sh\n[ $1 != -m ] && exec /run/tool "$@"', "755")
+        said = self.refused(1, "qdevice", "setup", "10.99.0.3", "-archive", ARCHIVE, "-force")
+        self.assertIn("The QDevice's vote is gone", said)
+        lab.run(2, "mv", "/run/tool", TOOLS + "/corosync-qdevice-net-certutil")
+        lab.shell(1, re.search("To finish the setup, run: (.*)", said)[1])
+        self.assert_votes([1, 2])
+
+    @harness.long_only
+    def test_pk12util_takes_over_a_minute(self):
+        lab = self.start_with_nas()
+        self.unpack_while_it_waits()
+        lab.run(2, "sed", "-i", "1a sleep 65", TOOLS + "/pk12util")
+        done = lab.attempt(1, "pvecm", "qdevice", "setup", "10.99.0.3", "-archive", ARCHIVE, "-force", timeout=600)
+        self.assertEqual(done[0], 0, done)
+        self.assert_votes([1, 2])
+
+    @harness.long_only
     def test_it_is_killed_after_each_step(self):
         lab = self.start_with_nas()
         self.unpack_while_it_waits()
