@@ -17,6 +17,11 @@ constexpr std::string_view kEndLocalMode =
     "p=$(cat /run/cfsd.pid) && kill $p && tail --pid=$p -f /dev/null && systemctl start cfsd";
 constexpr std::string_view kLeave = "[pvecm leave|systemctl disable --now corosync]";
 constexpr std::string_view kIfOff = "Only if you are sure that each missing node is off";
+constexpr std::string_view kIfOldAddress =
+    "If the other nodes' file has the old address, give it to this machine again. Then";
+constexpr std::string_view kIfNoPmxcfs =
+    "A node that still runs pmxcfs and missed the move to cfsd is locked out on purpose. If there "
+    "is one, copy no key, and run 'quorate-move install PACKAGE.deb --cfsd --local' there.";
 constexpr std::string_view kMoveNode =
     "Unless you are moving the cluster back to pmxcfs, install the package quorate on %n.";
 constexpr std::string_view kFreeFiles =

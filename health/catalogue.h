@@ -54,7 +54,7 @@ struct Problem {
     std::string_view advice{};     // what to look at
     std::string_view condition{};  // of the remedy, if that is not always right
     std::string_view command{};    // the end of the remedy, on each node that the finding names
-    std::string_view otherwise{};  // a second choice, which follows the remedy
+    std::string_view otherwise{};  // the condition of a second choice, which follows the remedy
     std::string_view when{};       // for docs/internals/findings.md
 
     [[nodiscard]] bool is(unsigned trait) const { return (traits & trait) != 0; }

@@ -23,6 +23,7 @@ void check_routes(const Facts& facts, Findings& found);
 void check_margins(const Facts& facts, Findings& found);
 void check_settings(const Facts& facts, Findings& found);
 void check_config(const Facts& facts, Findings& found);
+void check_maintenance(const Facts& facts, Findings& found);
 // Needs a running ring daemon.
 void check_quorum(const Facts& facts, Findings& found);
 void check_sleep(const Facts& facts, Findings& found);
@@ -63,11 +64,16 @@ void list_reports(const Facts& facts, Findings& found);
 // For kRingDown or kFilesDown on this node; empty if nothing is known to keep that daemon down. The
 // remedy has only what must precede its start.
 [[nodiscard]] std::optional<Finding> why_not_started(const Facts& facts, Cause cause);
+// Nodes and networks may come and go, so only what both have counts.
+[[nodiscard]] std::vector<Reading> changed_settings(const Settings& before, const Settings& after);
+[[nodiscard]] bool only_key_differs(const Settings& before, const Settings& after);
 // Whether no problem with the trait kOwnFault names this node.
 [[nodiscard]] bool passes_own_checks(const Facts& facts, const Findings& found);
 
 // Sets the expected votes of this node's ring.
 [[nodiscard]] Step expect_votes(const Facts& facts, NodeId node, std::int64_t votes);
+// A file of another node, as scp wants it.
+[[nodiscard]] std::string scp_path(const std::string& host, const std::string& path);
 // The command of a row of the catalogue.
 [[nodiscard]] Step step_of(const Facts& facts, const Problem& row, NodeId node);
 // Whether the missing nodes may be off. If one is known to run, or the fault may be this node's

@@ -227,7 +227,7 @@ constexpr auto words_of(Mismatch /*tag*/) {
 // The first five are remedies: see reconfig::rejoin::Remedy.
 enum class ConfigHint : std::uint8_t {
     kApply,
-    kCopy,
+    kCopy,     // with kRemoved: the other's file lists the id of peer at another address
     kReplace,  // a copy that also drops the files of peer
     kEmpty,
     kLeave,

@@ -105,8 +105,10 @@ struct ConfigFacts {
     bool edited_here = false;    // then: the host's file was written later
     // Why this host cannot use cfsd's file, or its own if the ring daemon is down.
     std::string objection{};
-    Millis unchanged_for = 0;      // both files
-    std::string changed_in_map{};  // names of settings that the ring daemon has from a client
+    Millis unchanged_for = 0;            // both files
+    std::string changed_in_map{};        // names of settings that the ring daemon has from a client
+    std::string key_path{};              // empty if the key is in no file of its own
+    bool key_change_unfinished = false;  // `pvecm rotate-key` has left its copy of the new key
 };
 
 struct DiskFacts {

@@ -37,6 +37,7 @@ struct Finding {
     std::string detail{};   // what the sentence names besides nodes, such as a network
     std::vector<Reading> readings{};
     std::vector<Step> remedy{};            // in order; empty if no command can help
+    std::vector<Step> otherwise{};         // a second choice
     Severity severity = Severity::kMinor;  // on this node; assess() sets it
     bool past = false;  // it is over, and is listed for a while so that monitoring sees it
     Report report{};    // if a daemon has reported it: its words, as patterns

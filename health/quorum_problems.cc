@@ -2,19 +2,33 @@
 #include <array>
 
 #include "health/checks.h"
+#include "totem/core/quoting.h"
 
 namespace health {
 
 namespace {
 
+// It needs all nodes.
+std::vector<Step> new_certificates(const Facts& facts) {
+    const std::string& host = facts.votes.device_host;
+    if (!facts.has_pvecm || host.empty() || !facts.absent().empty()) {
+        return {};
+    }
+    return {{facts.self, "pvecm qdevice setup " + totem::shell_word(host) + " -force"}};
+}
+
 // In a split the device votes for one side only, and then qnetd works.
 void check_device(const Facts& facts, Findings& found) {
     for (const NodeFacts& node : facts.nodes) {
         if (node.device == Device::kDown) {
-            merge(found, {Cause::kDeviceDown, {node.id}});
+            merge(found, {.cause = Cause::kDeviceDown,
+                          .nodes = {node.id},
+                          .otherwise = new_certificates(facts)});
         }
     }
-    Finding no_vote{.cause = Cause::kDeviceNoVote, .detail = facts.votes.device_host};
+    Finding no_vote{.cause = Cause::kDeviceNoVote,
+                    .detail = facts.votes.device_host,
+                    .otherwise = new_certificates(facts)};
     for (const NodeFacts& node : facts.nodes) {
         if (node.device == Device::kNoVote) {
             no_vote.nodes.push_back(node.id);

@@ -295,7 +295,9 @@ void Recorder::on_condition(Event event) {
         return;
     }
     Condition& condition = conditions_[key];
-    if (!condition.recorded || now - *condition.recorded >= kRepeatAfter) {
+    const auto* stale = event.as<StaleConfig>();
+    const bool stored = stale == nullptr || stale->mismatch != Mismatch::kApart;
+    if (stored && (!condition.recorded || now - *condition.recorded >= kRepeatAfter)) {
         condition.recorded = now;
         journal_->record(event);
     }

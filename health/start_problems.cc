@@ -1,23 +1,11 @@
 // Whether this node would come back after a reboot, and why it has not.
 #include "health/checks.h"
+#include "health/daemon_report.h"
 #include "health/timeline.h"
 
 namespace health {
 
 namespace {
-
-// Nodes and networks may come and go, so only what both have counts.
-std::vector<Reading> differences(const Settings& before, const Settings& after) {
-    std::vector<Reading> readings;
-    for (const auto& [name, value] : before) {
-        if (const auto other = after.find(name); other != after.end() && other->second != value) {
-            readings.push_back({.text = name});
-            readings.back().text.append(": from ").append(value).append(" to ").append(
-                other->second);
-        }
-    }
-    return readings;
-}
 
 std::vector<Step> enable_unit(NodeId node, const DaemonFacts& daemon) {
     const bool masked = daemon.unit_state == "masked";
@@ -44,7 +32,31 @@ bool is_recorded_stop(const Facts& facts, const DaemonFacts& daemon) {
             stop->reason == StopReason::kDuplicateId);
 }
 
+// The key on the disk is not the one in use. Whatever the other disks have, a rotation ends that.
+bool needs_key_rotation(const Facts& facts) {
+    return !facts.replicas.empty() && !facts.config.key_path.empty() && !facts.config.differs &&
+           runs_shared_version(facts) && facts.absent().empty() &&
+           only_key_differs(facts.host.running, facts.host.next);
+}
+
 }  // namespace
+
+std::vector<Reading> changed_settings(const Settings& before, const Settings& after) {
+    std::vector<Reading> readings;
+    for (const auto& [name, value] : before) {
+        if (const auto other = after.find(name); other != after.end() && other->second != value) {
+            readings.push_back({.text = name});
+            readings.back().text.append(": from ").append(value).append(" to ").append(
+                other->second);
+        }
+    }
+    return readings;
+}
+
+bool only_key_differs(const Settings& before, const Settings& after) {
+    const auto changed = changed_settings(before, after);
+    return changed.size() == 1 && changed.front().text.starts_with(kKeySetting);
+}
 
 std::optional<Finding> why_not_started(const Facts& facts, Cause cause) {
     const std::string program = cause == Cause::kRingDown ? "totemd" : "cfsd";
@@ -93,9 +105,12 @@ Findings reboot_obstacles(const Facts& facts) {
         }
     }
     // On a node that is alone, the change may be the repair.
-    if (const auto changed = differences(host.running, host.next);
+    if (const auto changed = changed_settings(host.running, host.next);
         !changed.empty() && facts.members().size() > 1) {
         add("settings", "", changed);
+        if (needs_key_rotation(facts)) {
+            found.back().remedy = {{facts.self, "pvecm rotate-key"}};
+        }
     }
     if (!host.name_at_boot.empty() && host.name_at_boot != host.mount.served_name &&
         host.name_at_boot != host.listed_name && host.mount.has_nodes) {
@@ -105,7 +120,7 @@ Findings reboot_obstacles(const Facts& facts) {
 }
 
 void check_settings(const Facts& facts, Findings& found) {
-    const auto changed = differences(facts.host.joined, facts.host.running);
+    const auto changed = changed_settings(facts.host.joined, facts.host.running);
     if (!changed.empty() && facts.members().size() == 1 &&
         (has(found, Cause::kSilent) || has(found, Cause::kIsolated))) {
         found.insert(

@@ -13,10 +13,10 @@ namespace totem::daemon {
 
 std::string settings_text(const Configuration& configuration, std::string_view key_id) {
     const config::ResolvedConfig& resolved = configuration.resolved;
-    std::string text = fmt::format(
-        "transport={}\nnode id={}\ncluster_name={}\nfingerprint of authkey and cipher={}\n",
-        to_string(resolved.transport), raw(resolved.self), configuration.cluster.totem.cluster_name,
-        resolved.secauth ? key_id : "none");
+    std::string text = fmt::format("transport={}\nnode id={}\ncluster_name={}\n{}={}\n",
+                                   to_string(resolved.transport), raw(resolved.self),
+                                   configuration.cluster.totem.cluster_name, health::kKeySetting,
+                                   resolved.secauth ? key_id : "none");
     for (std::size_t i = 0; i < resolved.links.size(); ++i) {
         const config::ResolvedLink& network = resolved.links[i];
         const auto number = static_cast<unsigned>(network.number);

@@ -25,6 +25,11 @@ int run_explain(Context& context, const Values& values) {
                           !snapshot.facts.host.unfinished_join.empty() ||
                           (!snapshot.facts.replicas.empty() && snapshot.health.level() != 0);
     if (!troubled && !require_cluster(context)) {
+        context.err << "A join replaces this host's /etc/pve, and the guests in it, with the "
+                       "cluster's. MEMBER is any running node. With several links, also give this "
+                       "host's addresses as -link0, -link1 and so on.\n"
+                       "If this host was reinstalled, and its cluster still lists it, run: pvecm "
+                       "add MEMBER -force\n";
         return kFailed;
     }
     if (const std::string* node = values.find("without")) {

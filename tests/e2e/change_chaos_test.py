@@ -244,7 +244,9 @@ class Chaos(changes.ChangeTest):
     def report(self, node):
         problems = self.lab.attempt(node, "pvecm", "explain")[1].split("\nRecent changes")[0]
         rivals = re.findall("corosync.conf differs.*\n", self.lab.log(node)[self.log_sizes[node]:])
-        return "".join(self.lab.attempt(node, "pvecm", "status")[1:]) + problems + "".join(rivals[-1:])
+        text = "".join(self.lab.attempt(node, "pvecm", "status")[1:]) + problems + "".join(rivals[-1:])
+        # Here a node's id is at another address only after another machine has got it.
+        return re.sub("If that entry means this machine.*", "", text)
 
     def reports(self):
         return {node: self.report(node) for node in self.configured()}

@@ -47,6 +47,11 @@ def is_kind(finding: Json, kind: str) -> bool:
     return kind in (finding["cause"], kind_of(finding))
 
 
+def steps_of(finding: Json) -> list[Json]:
+    """Those of the remedy, and then those of the second choice."""
+    return [step for choice in ("remedy", "otherwise") if finding[choice] for step in finding[choice]["steps"]]
+
+
 def ongoing(said: Json) -> list[Json]:
     return [finding for finding in said["problems"] + said["warnings"] if not finding["past"]]
 
@@ -129,7 +134,7 @@ class HealthTest(machines.MachinesTest):
         texts = {"explain": self.text(node)}
         if self.tool == "pvecm" and said["text"] != "This node is in no cluster.":
             texts["status"] = self.lab.attempt(node, "pvecm", "status")[1]
-        commands = {step["command"] for finding in findings if finding["remedy"] for step in finding["remedy"]["steps"]}
+        commands = {step["command"] for finding in findings for step in steps_of(finding)}
         for name, text in texts.items():
             # status has blocks of its own for this node's files.
             shown = [finding for finding in findings if name == "explain" or (
@@ -161,7 +166,8 @@ class HealthTest(machines.MachinesTest):
 
     def run_remedy(self, node: int, finding: Json) -> None:
         """Runs the steps as `explain` on `node` prints them, and answers their questions with yes."""
-        steps = [(step["host"], step["command"]) for step in finding["remedy"]["steps"]]
-        self.assertEqual(PRINTED.findall(finding["advice"].replace(". Then run", "\nrun")), steps)
-        for host, command in steps:
+        steps = [(step["host"], step["command"]) for step in steps_of(finding)]
+        lines = re.sub(r"\. (?=[A-Z])", "\n", finding["advice"])
+        self.assertEqual(PRINTED.findall(lines), steps)
+        for host, command in steps[:len(finding["remedy"]["steps"])]:
             self.lab.succeed(node if host == "this node" else int(host[-1]), "bash", "-c", command, typed="yes\n")

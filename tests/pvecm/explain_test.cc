@@ -75,6 +75,11 @@ TEST(Explain, DoesNotContrastEqualVersions) {
     expect_in(explained(apart + "newer=6\n"), {"version 5, and pve1 version 6."});
 }
 
+TEST(Explain, SaysWhatLeavingDiscards) {
+    expect_in(explained("stale_config 1 0 1 via=2 what=removed peer=1\n"),
+              {"Leaving discards the membership of pve1.", "run on pve1: pvecm leave"});
+}
+
 TEST(Explain, GivesASingularVerbASingularSubject) {
     const std::string removed = "stale_config 1 0 1 via=1 what=removed peer=";
     expect_in(explained(removed + "4\n"), {"  node 4 was removed"});

@@ -102,18 +102,19 @@ nlohmann::ordered_json evidence_json(const Sentences& say, const ::health::Event
     return json;
 }
 
-nlohmann::ordered_json remedy_json(const Sentences& say, const ::health::Finding& finding) {
+nlohmann::ordered_json remedy_json(const Sentences& say, const std::string& condition,
+                                   const std::vector<::health::Step>& remedy) {
     using Json = nlohmann::ordered_json;
-    if (finding.remedy.empty()) {
+    if (remedy.empty()) {
         return {};
     }
     Json steps = Json::array();
-    for (const ::health::Step& step : finding.remedy) {
+    for (const ::health::Step& step : remedy) {
         steps.push_back({{"node", step.node == totem::kNoNode ? Json() : Json(raw(step.node))},
                          {"host", say.place(step)},
                          {"command", step.command}});
     }
-    return {{"condition", say.condition(finding)}, {"steps", steps}};
+    return {{"condition", condition}, {"steps", steps}};
 }
 
 nlohmann::ordered_json findings_json(const Snapshot& snapshot,
@@ -137,7 +138,9 @@ nlohmann::ordered_json findings_json(const Snapshot& snapshot,
                          {"severity", to_string(finding.severity)},
                          {"past", finding.past},
                          {"readings", say.readings(finding)},
-                         {"remedy", remedy_json(say, finding)}});
+                         {"remedy", remedy_json(say, say.condition(finding), finding.remedy)},
+                         {"otherwise",
+                          remedy_json(say, say.second_condition(finding), finding.otherwise)}});
         }
         list.push_back(std::move(json));
     }

@@ -284,6 +284,7 @@ class FactsReader {
             facts_->votes.configured = file_.quorum.expected_votes.value_or(facts_->votes.listed);
         }
         snapshot_->votes_warning = expected_votes_warning(file_);
+        read_key_facts(file_, config);
         config.state_directory = state_directory();
         config.backup_path = totem::host::backup_path(config.path, "cfsd");
         config.backup = version_in(text_or_empty(config.backup_path));

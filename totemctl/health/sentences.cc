@@ -401,6 +401,10 @@ std::string Sentences::condition(const ::health::Finding& finding) const {
     return starts ? "" : filled(problem_of(finding).condition, finding);
 }
 
+std::string Sentences::second_condition(const ::health::Finding& finding) const {
+    return filled(problem_of(finding).otherwise, finding);
+}
+
 std::string Sentences::place(const ::health::Step& step) const {
     return step.host.empty() ? name(step.node) : printable_path(step.host);
 }
@@ -410,15 +414,20 @@ Lines Sentences::what_to_do(const ::health::Finding& finding) const {
     if (std::string text = advice(finding); !text.empty()) {
         lines.push_back(std::move(text));
     }
-    const std::string when = condition(finding);
-    std::string start = when.empty() ? "To mend it, run on " : when + ", run on ";
-    for (const ::health::Step& step : finding.remedy) {
-        lines.push_back(std::exchange(start, "Then run on ") + place(step) + ": " +
-                        printable_path(step.command));
-    }
-    if (std::string text = filled(problem_of(finding).otherwise, finding); !text.empty()) {
-        lines.push_back(std::move(text));
-    }
+    const auto add = [&](const std::string& when, const std::vector<::health::Step>& steps) {
+        std::string start = when.empty() ? "To mend it, run on " : when + ", run on ";
+        for (const ::health::Step& step : steps) {
+            if (step.command == "pvecm leave") {
+                lines.push_back("Leaving discards the membership of " + place(step) +
+                                ". Its /etc/pve becomes a separate copy, whose changes never reach "
+                                "the cluster.");
+            }
+            lines.push_back(std::exchange(start, "Then run on ") + place(step) + ": " +
+                            printable_path(step.command));
+        }
+    };
+    add(condition(finding), finding.remedy);
+    add(second_condition(finding), finding.otherwise);
     return lines;
 }
 

@@ -36,6 +36,7 @@ class Sentences {
     [[nodiscard]] std::string advice(const ::health::Finding& finding) const;
     // When the remedy is right; empty if it always is.
     [[nodiscard]] std::string condition(const ::health::Finding& finding) const;
+    [[nodiscard]] std::string second_condition(const ::health::Finding& finding) const;
     // The advice, and then the remedy with one command at the end of each line.
     [[nodiscard]] Lines what_to_do(const ::health::Finding& finding) const;
     [[nodiscard]] Lines readings(const ::health::Finding& finding) const;

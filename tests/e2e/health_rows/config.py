@@ -28,6 +28,7 @@ def removed_while_off(t):
     boot(t, 3)
     t.expect(3, "removed")
     t.assertNotIn("expected", t.text(3))
+    t.assertIn("Leaving discards the membership of node3", t.text(3))
 
 
 @row({3: "removed!"}, healthy=[1, 2])

@@ -101,18 +101,17 @@ def ext4_has_aborted(t):
     return lambda: t.lab.shell(1, "umount -l /var/lib/corosync")
 
 
-@row({3: "would_not_return/settings"}, remedy=False)
+@row({3: "would_not_return/settings"})
 def the_key_is_replaced(t):
     t.lab.write(3, KEY, "another key here " * 16, "400")
-    return lambda: t.lab.write(3, KEY, "quorate test key " * 16, "400")
 
 
 @row({3: "settings_changed"}, remedy=False, edit="s/udpu/knet/")
 def restarted_with_another_key_on_knet(t):
-    restore = the_key_is_replaced(t)
+    the_key_is_replaced(t)
     t.systemctl(3, "restart", "totemd")
     t.assertIsNone(t.expect(3, "no_quorum/own")["remedy"])
-    return lambda: [restore(), t.systemctl(3, "restart", "totemd")]
+    return lambda: [t.lab.write(3, KEY, "quorate test key " * 16, "400"), t.systemctl(3, "restart", "totemd")]
 
 
 @row({3: "interface_down/address", 1: "silent"}, remedy=False, edit="s/udpu/knet/")

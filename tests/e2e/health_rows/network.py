@@ -295,15 +295,12 @@ def corosync_behind_a_firewall(t):
     return mend
 
 
-@row({3: "wrong_key", 1: "wrong_key"}, remedy=False)
+@row({3: "wrong_key", 1: "wrong_key"})
 def another_key(t):
-    def restart_with(key):
-        t.lab.write(3, KEY, key * 16, "400")
-        t.systemctl(3, "restart", "totemd")
-    restart_with("another key here ")
+    t.lab.write(3, KEY, "another key here " * 16, "400")
+    t.systemctl(3, "restart", "totemd")
     t.expect(3, "wrong_key")
     t.assertIsNone(t.expect(3, "no_quorum")["remedy"])
-    return lambda: restart_with("quorate test key ")
 
 
 @row({4: "duplicate_id", 1: "duplicate_id"}, remedy=False, spare=1)

@@ -1,0 +1,311 @@
+#!/usr/bin/env python3
+"""An obedient administrator finds maintenance half done, and runs what `explain` prints, word for word.
+
+Each story is an edit by hand, as Proxmox's manual and forum describe it, that was stopped after node1. The advice must
+lead to a healthy cluster with all files, and the other nodes must keep working. With EXPLAIN_SHOW=1 it is printed.
+"""
+
+import collections
+import itertools
+import os
+import re
+import unittest
+
+import changes
+import harness
+import health_lab
+from health_lab import kind_of, ongoing
+from machines import CONF, KEY, SHARED_CONF
+
+MOST_COMMANDS = 5
+LONGEST_GAP = 20  # seconds for which the advice may keep a working node from writing
+READING_TIME = 6  # seconds for which advice must stand before it is followed
+NEW_ADDRESS = "10.99.0.11"
+MOVE = "s/10.99.0.1$/%s/" % NEW_ADDRESS
+DISCARDS = re.compile(r"pvecm (leave|delnode|conflict (keep|dismiss))|\.db\b")
+# Prints the time whenever the files are writable. It starts only one program, since the machine may be busy.
+WATCH = r"""while sleep 0.5; do
+    read -rd '' status </etc/pve/.status; [[ $status =~ \"writable\":\ *true ]] && echo $EPOCHSECONDS
+done 2>/dev/null >/run/writable"""
+
+# `true` matches the conditions that hold, of those that ask about a fact. `readers` are the nodes on which the
+# administrator looks first, each in a case of its own.
+Story = collections.namedtuple("Story", "play links layouts readers true")
+STORIES = []
+SAMPLE = {"new_address_three_on_node1"}
+
+
+def story(true="", links=1, layouts=("three", "pair"), readers=(1,)):
+    def add(play):
+        STORIES.append(Story(play, links, layouts, readers, true))
+        return play
+    return add
+
+
+@story("new addresses work", readers=(1, 2))
+def new_address(t):
+    t.edit(MOVE)
+    t.reboot(t.change_address)
+    t.assertNotIn("was stopped", t.text(2))
+
+
+@story(links=2)
+def new_address_beside_a_second_link(t):
+    t.edit(MOVE)
+    t.reboot(t.change_address)
+
+
+@story("new addresses work")
+def new_address_only_in_the_hosts_file(t):
+    t.lab.run(1, "sed", "-i", MOVE + "; s/config_version:.*/config_version: 9/", CONF)
+    t.reboot(t.change_address)
+    t.until("word of node1", 2, lambda: "totemd runs on node1" in t.text(2))
+
+
+@story("has the new address|new addresses work")
+def new_address_while_it_is_off(t):
+    t.reboot(lambda: (t.edit(MOVE, t.others), t.change_address()))
+
+
+@story("means this machine", layouts=("three",))
+def new_address_known_only_to_the_others(t):
+    def change():
+        t.edit(MOVE, t.others)
+        for node in t.others:
+            t.systemctl(node, "restart", "totemd")
+    t.lab.run(1, "ip", "address", "add", NEW_ADDRESS + "/24", "dev", "eth0")
+    t.reboot(change)
+
+
+@story()
+def second_link_in_one_entry(t):
+    t.edit(r"s/ring0_addr: 10.99.0.1$/&\n    ring1_addr: 10.99.1.1/", [])
+
+
+@story("lacks an address")
+def second_link_on_one_machine(t):
+    for node in t.others:
+        t.lab.run(node, "ip", "address", "flush", "dev", "eth1")
+    t.edit(r"s/ring0_addr: 10.99.0.\(.\)$/&\n    ring1_addr: 10.99.1.\1/", [1])
+    t.reboot()
+
+
+@story("new addresses work", readers=(1, 2))
+def another_network(t):
+    t.edit("s/ring0_addr: 10.99.0/ring0_addr: 10.99.1/")
+    t.reboot()
+
+
+@story(readers=(1, 2))
+def another_network_that_does_not_work(t):
+    t.lab.lab("network", "1", "blackout")
+    another_network(t)
+
+
+@story()
+def new_key_not_loaded(t):
+    t.make_key([1])
+
+
+@story("is the new one", readers=(1, 2))
+def new_key_on_one_node(t):
+    t.make_key([1])
+    t.reboot()
+
+
+@story("is the new one")
+def new_key_loaded_by_one_node(t):
+    t.make_key(t.nodes)
+    t.reboot()
+
+
+@story("have the right key", layouts=("three",))
+def new_key_while_it_is_off(t):
+    t.reboot(lambda: (t.make_key(t.others), t.lab.succeed(2, "corosync-cfgtool", "-R")))
+
+
+@story(readers=(1, 2))
+def power_cut_during_rotate_key(t):
+    """The power fails when node1 has installed the key, and no other node has."""
+    t.lab.shell(2, "mv %s /run/key; touch %s; mount --bind /run/key %s" % ((KEY,) * 3))  # no rename replaces it
+    t.assertIn("rotate-key again", t.lab.attempt(1, "pvecm", "rotate-key")[2])
+    t.lab.shell(2, "umount %s; cp -p /run/key %s" % (KEY, KEY))
+    t.reboot(signal="KILL")
+    for node in 1, 2:
+        t.until("the other key", node, lambda: "pvecm rotate-key" in t.text(node))
+        t.assertNotIn("pmxcfs", t.text(node))
+
+
+@story("was reinstalled", readers=(2,))
+def reinstalled_node(t):
+    t.reboot(lambda: t.wipe("/etc/corosync/*"), daemons=["cfsd"])
+
+
+@story("was reinstalled")
+def reinstalled_node_with_copied_files(t):
+    t.reboot(lambda: t.wipe("/etc/corosync/qdevice"))
+
+
+@story("has new certificates", layouts=("pair",))
+def reinstalled_qnetd(t):
+    t.systemctl(t.arbiter, "stop", "corosync-qnetd")
+    t.lab.run(t.arbiter, "rm", "-r", "/etc/corosync/qnetd")
+    changes.start_arbiter(t.lab, t.arbiter)
+
+
+class Maintenance(health_lab.HealthTest):
+    arbiter = 3  # of a pair
+
+    def build(self, layout, links):
+        self.has_device = layout == "pair"
+        edit = r"s/udpu/knet/; s/token: 1000/token: 3000/; s/votequorum/&\n  files_follow_quorum: yes/"
+        lab = self.start(3 - self.has_device, int(self.has_device), 2, edit + "; /ring1_addr/d" * (links == 1))
+        self.others = self.nodes[1:]
+        for node in self.nodes:
+            lab.pvecm(node, "updatecerts")
+        if self.has_device:
+            changes.install_device_programs(lab)
+            changes.start_arbiter(lab, self.arbiter)
+            self.run_step(1, "pvecm qdevice setup " + lab.address(self.arbiter), check=True)
+        self.wait_healthy()
+
+    def edit(self, script, nodes=None):
+        """Edits the cluster's file, and waits until `nodes`, by default all, have installed it."""
+        nodes = self.nodes if nodes is None else nodes
+        writer = (nodes or self.nodes)[0]
+        self.lab.wait_writable([writer], 90)
+        self.lab.shell(writer, "sed '%s; s/config_version:.*/config_version: 9/' %s >%s.new; mv %s.new %s"
+                       % (script, *[SHARED_CONF] * 4))
+        for node in nodes:
+            self.until("the new file", node, lambda: "config_version: 9" in self.lab.run(node, "cat", CONF))
+
+    def change_address(self):
+        self.lab.shell(1, "ip address del 10.99.0.1/24 dev eth0; ip address add %s/24 dev eth0" % NEW_ADDRESS)
+        for machine in self.lab.nodes():
+            self.lab.run(machine, "sed", "-i", "s/^10.99.0.1 /%s /" % NEW_ADDRESS, "/etc/hosts")
+
+    def make_key(self, nodes):
+        for node in nodes:
+            self.lab.write(node, KEY, "another test key " * 16, "400")
+
+    def wipe(self, more):
+        self.lab.shell(1, "rm -rf /var/lib/corosync/* /var/lib/pve-cluster/* " + more)
+
+    def reboot(self, meanwhile=lambda: None, signal="TERM", daemons=("totemd", "cfsd")):
+        """Of node1."""
+        self.lab.stop_daemons(1, ["corosync-qdevic", "cfsd", "totemd"], signal)
+        self.lab.shell(1, "cd /run; rm -rf cfsd.backlog totemd.* corosync-q*")
+        self.lab.wait_members(self.others, 90)
+        meanwhile()
+        self.systemctl(1, "start", *daemons)
+        if "totemd" in daemons:
+            self.start_device(1)
+
+    def start_device(self, node):
+        """As systemd does after each start of totemd."""
+        if self.has_device:
+            self.until("totemd", node, lambda: self.lab.members(node))
+            self.lab.attempt(node, "systemctl", "restart", "corosync-qdevice")
+
+    def offers(self, node):
+        """What the node advises, in the printed order: each a condition, and (machine, command) for each step."""
+        if self.lab.attempt(node, "test", "-e", CONF)[0]:
+            printed = re.findall(r"^(.*), run: (.*)$", self.lab.attempt(node, "pvecm", "explain")[2], re.M)
+            return [(condition, ((node, command.replace("MEMBER", "node2")),)) for condition, command in printed]
+        found = []
+        for finding in ongoing(self.explain(node)):
+            if lost := re.search(r"has lost its address (10.99.(\d).\d+)", finding["text"]):  # advice in words
+                found.append(("It lacks an address", ((node, "ip address add %s/24 dev eth%s" % lost.groups()),)))
+            for remedy in filter(None, (finding["remedy"], finding.get("otherwise"))):
+                steps = tuple((step["node"] or self.arbiter, step["command"]) for step in remedy["steps"])
+                found.append((remedy["condition"], steps))
+                if remedy is finding["remedy"] or not remedy["condition"].startswith("Only if"):
+                    self.assertNotRegex(str(steps), DISCARDS, self.text(node))
+        return found
+
+    def advice(self, nodes, true, tried):
+        """The first steps that are new, and whose condition is none, a choice, or true."""
+        patterns = ["^$", "^To ", true]
+        if "10.99.0.1\n" in self.lab.run(2, "cat", CONF) and "10.99.0.1/" in self.lab.run(1, "ip", "address"):
+            patterns.append("file has the old address")
+        for node in nodes:
+            for condition, steps in self.offers(node):
+                if steps not in tried and re.search("|".join(filter(None, patterns)), condition):
+                    return steps
+        return ()
+
+    def run_step(self, node, command, check=False):
+        """A command may fail, if further advice leads on."""
+        status, out, err = self.lab.attempt(node, "bash", "-c", command, typed="yes\n", timeout=600)
+        if status or os.environ.get("EXPLAIN_SHOW"):
+            print("node%d# %s\n%sexit %d" % (node, command, out + err, status), flush=True)
+        self.assertFalse(check and status)
+        if "systemctl restart totemd" in command:
+            self.start_device(node)
+
+    def is_healthy(self):
+        # These tell of what has happened, and only time ends them.
+        reports = health_lab.OF_THE_MACHINE | {"long_gap", "unsteady"}
+        return all(self.lab.files_status(node).get("synced") == self.nodes for node in self.nodes) and all(
+            finding["cause"] in reports or kind_of(finding).endswith("/repeated")
+            for node in self.nodes for finding in ongoing(self.explain(node)))
+
+    def texts(self):
+        return "".join("---- explain on node%d\n%s" % (node, self.text(node)) for node in self.nodes)
+
+    def obey(self, nodes, true):
+        """Follows the advice of `nodes` until the cluster has stayed healthy for a while. Returns the steps taken."""
+        tried, read, since = [], None, harness.now()
+
+        def reached():
+            nonlocal read, since
+            steps = "none needed" if self.is_healthy() else self.advice(nodes, true, tried)
+            if steps != read:
+                read, since = steps, harness.now()
+            elif steps == "none needed":
+                return harness.now() - since >= 2 * READING_TIME  # an unused file is reported after 10 s
+            elif steps and harness.now() - since >= READING_TIME:
+                if os.environ.get("EXPLAIN_SHOW"):
+                    print(self.texts(), flush=True)
+                tried.append(steps)
+                self.assertLessEqual(sum(map(len, tried)), MOST_COMMANDS)
+                for node, command in steps:
+                    self.run_step(node, command)
+            self.assertTrue(steps or harness.now() - since < 60, "no advice is left")
+            return False
+        try:
+            harness.wait_for("a healthy cluster", reached, 900)
+        except AssertionError as error:
+            self.fail("%s\nafter %s\n%s" % (error, tried, self.texts()))
+        return tried
+
+    def longest_gap(self, node):
+        times = [int(word) for word in self.lab.shell(node, "cat /run/writable; date +%s").split()]
+        self.assertGreater(len(times), 1)
+        return max(later - earlier for earlier, later in zip(times, times[1:]))
+
+    def play(self, story, layout, reader):
+        self.build(layout, story.links)
+        self.lab.shell(1, "cd /etc/pve; echo before >before; sync before")
+        story.play(self)
+        self.lab.wait_writable(self.others, 90)
+        self.lab.shell(2, "cd /etc/pve; echo meanwhile >meanwhile; sync meanwhile")
+        for node in self.others:
+            self.lab.background(node, "bash", "-c", WATCH)
+        taken = self.obey(sorted(self.nodes, key=lambda node: node != reader), story.true)
+        gap = max(map(self.longest_gap, self.others))
+        harness.record("maintenance", self.id().split(".test_")[1], "gap %d s: %s" % (gap, taken))
+        self.assertLessEqual(gap, LONGEST_GAP)
+        for node, name in itertools.product(self.nodes, ("before", "meanwhile")):
+            self.assertEqual(self.lab.run(node, "cat", "/etc/pve/" + name), name + "\n")
+
+
+for each in STORIES:
+    for case in itertools.product([each], each.layouts, each.readers):
+        def test(self, case=case):
+            self.play(*case)
+        name = "%s_%s_on_node%d" % (each.play.__name__, *case[1:])
+        setattr(Maintenance, "test_" + name, test if name in SAMPLE else harness.long_only(test))
+
+if __name__ == "__main__":
+    unittest.main()
