@@ -106,12 +106,11 @@ def the_key_is_replaced(t):
     t.lab.write(3, KEY, "another key here " * 16, "400")
 
 
-@row({3: "settings_changed"}, remedy=False, edit="s/udpu/knet/")
+@row({3: "wrong_key/changed", 1: "wrong_key"}, edit="s/udpu/knet/")
 def restarted_with_another_key_on_knet(t):
     the_key_is_replaced(t)
     t.systemctl(3, "restart", "totemd")
-    t.assertIsNone(t.expect(3, "no_quorum/own")["remedy"])
-    return lambda: [t.lab.write(3, KEY, "quorate test key " * 16, "400"), t.systemctl(3, "restart", "totemd")]
+    t.assertIsNone(t.expect(3, "no_quorum")["remedy"])
 
 
 @row({3: "interface_down/address", 1: "silent"}, remedy=False, edit="s/udpu/knet/")
