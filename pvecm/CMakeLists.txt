@@ -9,7 +9,7 @@ quorate_shell(pvecm_commands
     commands/remote.cc remote/remote_host.cc system/run_program.cc
     cluster_lock.cc config_change.cc interrupt_cleanup.cc
     proxmox/proxmox.cc remote/login.cc remote/node_login.cc
-    commands/conflict.cc conflict/comparison.cc conflict/restore.cc
+    commands/conflict.cc conflict/comparison.cc conflict/file_writer.cc conflict/restore.cc
     commands/preflight.cc preflight/agent.cc preflight/networks.cc preflight/prober.cc preflight/session.cc preflight/verdict.cc
     commands/add.cc commands/delnode.cc commands/leave.cc commands/updatecerts.cc
     membership/join.cc membership/join_checks.cc membership/local_state.cc membership/node_directory.cc

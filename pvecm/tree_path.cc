@@ -5,6 +5,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include "cfs/core/tree/long_paths.h"
+
 namespace pvecm {
 
 namespace {
@@ -24,7 +26,6 @@ std::filesystem::path working_directory() {
 
 std::optional<std::string> path_in_tree(const std::string& mount, const std::string& typed) {
     namespace fs = std::filesystem;
-    constexpr std::size_t kTypedBytesMax = 4096;
     std::error_code error;
     const auto resolved = [&error](const fs::path& path) {
         const fs::path real = fs::weakly_canonical(path, error);
@@ -36,7 +37,8 @@ std::optional<std::string> path_in_tree(const std::string& mount, const std::str
     if (typed.starts_with('/') && !whole.starts_with(top)) {
         whole = resolved(top + typed);  // as JSON gives it
     }
-    if (typed.empty() || typed.size() > kTypedBytesMax || !whole.starts_with(top)) {
+    if (typed.empty() || typed.size() > top.size() + cfs::kTreePathBytesMax ||
+        !whole.starts_with(top)) {
         return std::nullopt;
     }
     // A link such as qemu-server is still in the path if its directory has been removed.

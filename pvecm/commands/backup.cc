@@ -234,7 +234,9 @@ class Restoration {
                                                       std::as_writable_bytes(std::span(content)));
             return content;
         };
-        const auto results = restore_files(plan_, {directory_, to_ != nullptr, true, read});
+        FileWriter writer(directory_,
+                          to_ != nullptr ? FileWriter::Target::kCopy : FileWriter::Target::kMount);
+        const auto results = restore_files(*context_, writer, plan_, {true, read});
         list(output(), results);
         const auto failed = static_cast<std::size_t>(std::ranges::count_if(
             results, [](const RestoreResult& each) { return !each.reason.empty(); }));

@@ -38,11 +38,6 @@ struct Run {
     void print(const std::string& text, const Json& json) const {
         context.out << (values.flag("json") ? json_output(json) : text);
     }
-    [[nodiscard]] bool is_confirmed(const std::string& question) const {
-        return dialog::agrees(context, {.text = question,
-                                        .unattended = dialog::Unattended::kRefusesUnlessPiped,
-                                        .on_stderr = true});
-    }
     [[nodiscard]] std::string shown(const std::string& path) const {
         return printable_path(cfsd.mount() + path);
     }
@@ -308,22 +303,24 @@ Cfsd::Result<Selection> select_files(const Run& run) {
 // Adds the results to `text` and `json`. Returns whether every file is back.
 bool restore_set(const Run& run, const Selection& selection, std::string& text, Json& json) {
     const std::string* to = run.values.find("to");
+    FileWriter writer = to != nullptr ? FileWriter(*to, FileWriter::Target::kCopy)
+                                      : FileWriter(run.cfsd.mount(), FileWriter::Target::kMount);
     const RestoreOptions options{
-        to != nullptr ? *to : run.cfsd.mount(), to != nullptr,
         run.values.flag("force") || run.values.flag("all"), [&](const control::File& file) {
             return run.cfsd.read(holder_of(run.status, selection.set), selection.set.id, file);
         }};
     json = {{"id", selection.set.id}, {"files", Json::array()}};
     bool complete = true;
     auto saved = selection.files.begin();
-    for (const RestoreResult& each : restore_files(selection.files, options)) {
-        const std::string& path = options.copy ? saved->file.path : saved->current_path();
+    for (const RestoreResult& each : restore_files(run.context, writer, selection.files, options)) {
+        const std::string& path = writer.copies() ? saved->file.path : saved->current_path();
         ++saved;
-        text += each.result + ": " + printable_path(options.directory + path) +
+        text += each.result + ": " + printable_path(writer.root() + path) +
                 (each.reason.empty() ? "" : " (" + each.reason + ')') + '\n';
         json["files"].push_back({{"path", path}, {"result", each.result}, {"reason", each.reason}});
         complete = complete && each.reason.empty();
     }
+    run.context.err << writer.closed_text();
     return complete;
 }
 
@@ -358,8 +355,9 @@ bool may_dismiss(const Run& run) {
     if (unrestored == 0) {
         return true;
     }
-    return run.is_confirmed("Saved changes that are not in " + run.cfsd.mount() + ": " +
-                            std::to_string(unrestored) + ". Delete them?");
+    const std::string text = "Saved changes that are not in " + run.cfsd.mount() + ": " +
+                             std::to_string(unrestored) + ". Delete them?";
+    return dialog::agrees(run.context, {text, dialog::Unattended::kRefusesUnlessPiped, true});
 }
 
 // Returns the nodes that have dismissed it. A failure is reported, and sets `exit_code`.
@@ -406,10 +404,9 @@ bool may_replace(const Run& run, const std::vector<SavedFile>& files) {
                     ")\n";
         }
     }
-    if (list.empty() || run.values.flag("force")) {
-        return true;
-    }
-    return run.is_confirmed(list + "Replace these current files?");
+    return list.empty() || run.values.flag("force") ||
+           dialog::agrees(run.context, {list + "Replace these current files?",
+                                        dialog::Unattended::kRefusesUnlessPiped, true});
 }
 
 // Oldest first, so that the later of two changes to a file stays.
@@ -483,7 +480,8 @@ std::vector<Command> table() {
              {.arguments = {{"node", Format::kText, "Name or id of a node."}}, .options = {json}},
              with_state<keep>},
             {"conflict restore",
-             "Bring back all saved files, or the named files and directories.",
+             "Bring back the saved files that are missing, or only the named ones. Files that "
+             "differ stay, unless you give -force or -all.",
              {.options = {set, all, force, to, json}, .rest = "path"},
              with_state<restore>},
             {"conflict dismiss",

@@ -358,7 +358,9 @@ int revert_one_file(Run& run, const FileVersion& last) {
         }
         locks.push_back(std::move(*lock));
     }
-    const auto done = revert_file(run.history, run.cfsd.mount(), named.path, named.number);
+    FileWriter writer(run.cfsd.mount(), FileWriter::Target::kMount);
+    const auto done = revert_file(run.history, writer, named.path, named.number);
+    run.context.err << writer.closed_text();
     if (!done) {
         return run.fail(done.error().text);
     }
@@ -376,7 +378,7 @@ int revert_one_file(Run& run, const FileVersion& last) {
                       {"version", done->to.number != 0 ? Json(done->to.number) : Json()}});
 }
 
-int revert(Run& run) {
+int revert_path(Run& run) {
     const Named& named = run.named.front();
     if (named.path == "/corosync.conf") {
         return run.fail(
@@ -388,8 +390,9 @@ int revert(Run& run) {
         return run.fail(run.cfsd.mount() + " is read-only (" + run.status.reason_text +
                         "): see pvecm status");
     }
-    std::error_code error;
-    const bool directory = fs::is_directory(run.cfsd.mount() + named.path, error);
+    const bool directory =
+        named.path.empty() ||
+        FileWriter(run.cfsd.mount(), FileWriter::Target::kMount).is_directory(named.path);
     const auto file = run.history.find(named.path, std::nullopt);
     if (file && !directory) {
         return revert_one_file(run, *file);
@@ -405,6 +408,18 @@ int revert(Run& run) {
         return run.fail(file.error().text);
     }
     return revert_directory(run.context, run.values, run.status, *removals);
+}
+
+int revert(Run& run) {
+    const int exit_code = revert_path(run);
+    // The history has the public half of Proxmox's key for login tickets, and not the private one.
+    std::error_code error;
+    if (exit_code != kFailed && fs::exists(run.cfsd.mount() + "/authkey.pub", error) &&
+        !fs::exists(run.cfsd.mount() + "/priv/authkey.key", error)) {
+        run.context.err << "priv/authkey.key is missing, so logins to the web interface fail. "
+                           "Restore it from a backup, or make a new one: pvecm updatecerts\n";
+    }
+    return exit_code;
 }
 
 std::vector<Command> table() {

@@ -6,13 +6,12 @@
 #include <vector>
 
 #include "pvecm/conflict/comparison.h"
+#include "pvecm/conflict/file_writer.h"
 
 namespace pvecm {
 
 struct RestoreOptions {
-    std::string directory;  // where the root of the tree is
-    bool copy = false;      // `directory` is a new one: write all files, and remove nothing
-    bool force = false;     // replace files that differ, and repeat removals
+    bool force = false;  // replace files that differ, and repeat removals
     std::function<Cfsd::Result<std::string>(const cfs::control::File&)> read;
 };
 
@@ -22,13 +21,14 @@ struct RestoreResult {
     std::string reason{};  // of the last two
 };
 
-// `files` are sorted by path, and the results have their order. Each file appears whole or not at
-// all.
-[[nodiscard]] std::vector<RestoreResult> restore_files(const std::vector<SavedFile>& files,
-                                                       const RestoreOptions& options);
+// A copy gets every file, and nothing is removed from it.
+[[nodiscard]] RestoreResult restore_file(FileWriter& writer, const SavedFile& saved,
+                                         const RestoreOptions& options);
 
-// Whether it is the temporary file of a restore, which stays behind if pvecm is killed.
-[[nodiscard]] bool is_restore_draft(const std::string& path);
+// `files` are sorted by path, and the results have their order. A terminal shows the progress.
+[[nodiscard]] std::vector<RestoreResult> restore_files(const Context& context, FileWriter& writer,
+                                                       const std::vector<SavedFile>& files,
+                                                       const RestoreOptions& options);
 
 [[nodiscard]] std::string not_restored_text(std::size_t files);
 

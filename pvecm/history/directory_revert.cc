@@ -8,13 +8,13 @@
 #include <ostream>
 #include <set>
 #include <sstream>
-#include <unistd.h>
 
 #include "cfs/backup/tree_stream.h"
 #include "cfs/core/tree/access.h"
 #include "pvecm/backup/file_listing.h"
 #include "pvecm/backup/snapshot.h"
 #include "pvecm/conflict/files_report.h"
+#include "pvecm/dialog/progress.h"
 #include "pvecm/history/file_lock.h"
 #include "pvecm/membership/node_directory.h"
 #include "totem/core/quoting.h"
@@ -63,6 +63,7 @@ class Revert {
           run_(&run),
           tree_(&tree),
           cfsd_(context),
+          writer_(cfsd_.mount(), FileWriter::Target::kMount),
           history_(cfsd_, status, run.node) {}
 
     int run() {
@@ -111,7 +112,9 @@ class Revert {
             guests_[guest.id] = tree_->path_of(guest.file->inode);
         }
         std::set<std::string> seen;  // of several removals of one file, the last counts
+        dialog::Progress progress(*context_, "Reading the history", run_->removals.size());
         for (const FileVersion& removal : run_->removals) {
+            progress.count_step();
             if (!seen.insert(removal.path).second) {
                 continue;
             }
@@ -184,7 +187,6 @@ class Revert {
     // ---- writing --------------------------------------------------------------------------------
 
     void apply() {
-        remove_drafts();
         // HA's files come last, so that it finds the guests and storages that they name.
         std::map<std::pair<bool, std::string>, std::vector<std::string>> by_lock;
         const std::string this_node = membership::local_node_name(*context_);
@@ -200,35 +202,25 @@ class Revert {
             context_->host.log("revert by " + context_->host.operator_name() +
                                ": Restoring the files that were removed below " + label() + '.');
         }
+        dialog::Progress progress(*context_, "Restoring", static_cast<std::size_t>(count(kCreate)));
         for (const auto& [order, paths] : by_lock) {
             const auto lock = FileLock::take(*context_, order.second);
             for (const std::string& path : paths) {
                 Step& step = plan_.at(path);
                 step.done = lock ? create(path, step) : RestoreResult{"failed", lock.error()};
+                progress.count_step();
             }
         }
     }
 
-    // An interrupted revert may have left one.
-    void remove_drafts() const {
-        const auto remove = [this](const cfs::EntryRef& entry) {
-            if (is_restore_draft('/' + entry->name)) {
-                ::unlink((cfsd_.mount() + tree_->path_of(entry->inode)).c_str());
-            }
-        };
-        if (const cfs::EntryRef top = tree_->resolve(run_->directory)) {
-            tree_->visit_below(top->inode, remove);
-        }
-    }
-
-    [[nodiscard]] RestoreResult create(const std::string& path, const Step& step) const {
+    [[nodiscard]] RestoreResult create(const std::string& path, const Step& step) {
         const std::string type(step.content ? cfs::control::kRegular : cfs::control::kDirectory);
         const SavedFile file{
             {path, type}, SavedFile::kMissing, step.content && step.content->version.owner_only};
         const auto read = [&step](const cfs::control::File& /*file*/) {
             return step.content->bytes;
         };
-        return restore_files({file}, {.directory = cfsd_.mount(), .read = read}).front();
+        return restore_file(writer_, file, {.read = read});
     }
 
     // ---- output ---------------------------------------------------------------------------------
@@ -324,6 +316,7 @@ class Revert {
 
     [[nodiscard]] int report() const {
         list({context_->out, cfsd_.mount(), *values_, {{"path", run_->directory}}});
+        context_->err << writer_.closed_text();
         name_moved_files();
         name_earlier_run();
         if (count(kLost) != 0) {
@@ -348,6 +341,7 @@ class Revert {
     const RemovalRun* run_;
     const cfs::TreeView* tree_;  // the files before the revert
     Cfsd cfsd_;
+    FileWriter writer_;
     FileHistory history_;
     std::map<std::string, Step> plan_;             // by path
     std::map<std::uint32_t, std::string> guests_;  // each one's path, present or planned

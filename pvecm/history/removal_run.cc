@@ -4,8 +4,6 @@
 #include <compare>
 #include <utility>
 
-#include "pvecm/conflict/restore.h"
-
 namespace pvecm {
 
 namespace {
@@ -13,7 +11,7 @@ namespace {
 // SDN's lock and temporary files must neither come back, nor hide the run before their removal.
 bool is_short_lived(const std::string& path) {
     const std::string stem = path.substr(0, path.find_last_not_of("0123456789") + 1);
-    return path == "/sdn/.lock" || stem.ends_with(".tmp.") || is_restore_draft(path);
+    return path == "/sdn/.lock" || stem.ends_with(".tmp.");
 }
 
 // A node that was away has an inexact record. After a crash or with a full disk, a node has only

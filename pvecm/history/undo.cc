@@ -1,14 +1,9 @@
 #include "pvecm/history/undo.h"
 
 #include <cerrno>
-#include <cstdio>
-#include <fcntl.h>
-#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <sys/mman.h>
-#include <sys/stat.h>
-#include <system_error>
 #include <unistd.h>
 
 #include "totem/net/file_descriptor.h"
@@ -45,47 +40,23 @@ std::string diff_label(const FileVersion& version) {
     return version.exists ? version_label(version) : "/dev/null";
 }
 
-// From errno.
-Unexpected<Error> failure(const std::string& what, const std::string& path) {
-    const int error = errno;
-    std::string why = std::generic_category().message(error);
-    if (error == EEXIST) {
-        why = "the file, or another configuration of this guest, exists";
-    } else if (error == ETIMEDOUT) {
-        why += "; the change may or may not take effect";
-    }
-    return {{"cannot " + what + ' ' + file_label(path) + ": " + why}};
+Unexpected<Error> failure(const std::string& what, const std::string& path, int error) {
+    return {{"cannot " + what + ' ' + file_label(path) + ": " + write_error_text(error) +
+             (error == ETIMEDOUT ? "; the change may or may not take effect" : "")}};
 }
 
-// Sets errno.
-bool make_directories_for(const std::filesystem::path& file) {
-    std::error_code error;
-    std::filesystem::create_directories(file.parent_path(), error);
-    errno = error.value();
-    return !error;
-}
-
-Cfsd::Result<Reverted> restore(const std::string& mount, const FileContent& content) {
+Cfsd::Result<Reverted> restore(FileWriter& writer, const FileContent& content) {
     const FileVersion& version = content.version;
-    const std::filesystem::path file = mount + version.path;
-    if (!version.exists) {
-        if (::unlink(file.c_str()) != 0) {
-            return failure("remove", version.path);
-        }
-        return Reverted{"removed", version};
+    // A directory in the file's place stays.
+    const int error = version.exists
+                          ? writer.write(version.path, content.bytes,
+                                         {.owner_only = version.owner_only, .replaces = true})
+                      : writer.is_directory(version.path) ? EISDIR
+                                                          : writer.remove(version.path);
+    if (error != 0) {
+        return failure(version.exists ? "write" : "remove", version.path, error);
     }
-    if (!make_directories_for(file)) {
-        return failure("make the directory of", version.path);
-    }
-    const std::string fresh = file.parent_path() / (".revert.tmp." + std::to_string(::getpid()));
-    const FileDescriptor out(::open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-    if (out.valid() && ::fchmod(out.get(), version.owner_only ? 0600 : 0640) == 0 &&
-        write_whole(out, content.bytes) && ::rename(fresh.c_str(), file.c_str()) == 0) {
-        return Reverted{"restored", version};
-    }
-    auto failed = failure("write", version.path);
-    ::unlink(fresh.c_str());
-    return failed;
+    return Reverted{version.exists ? "restored" : "removed", version};
 }
 
 // Whether `last` is one end of a rename that replaced nothing, and the other end is unchanged too.
@@ -98,23 +69,21 @@ bool can_move_back(const FileHistory& history, const FileVersion& last) {
            other->action == (last.exists ? action::kMovedAway : action::kMovedHere);
 }
 
-Cfsd::Result<Reverted> move_back(const std::string& mount, const FileVersion& last) {
+Cfsd::Result<Reverted> move_back(FileWriter& writer, const FileVersion& last) {
     const std::string& from = last.exists ? last.path : last.other;
     const std::string& to = last.exists ? last.other : last.path;
-    if (!make_directories_for(mount + to) ||
-        ::renameat2(AT_FDCWD, (mount + from).c_str(), AT_FDCWD, (mount + to).c_str(),
-                    RENAME_NOREPLACE) != 0) {
-        return failure("move it back to", to);
+    if (const int error = writer.move(from, to)) {
+        return failure("move it back to", to, error);
     }
     return Reverted{"moved", {.path = to}, from};
 }
 
-Cfsd::Result<Reverted> undo_last(const FileHistory& history, const std::string& mount,
+Cfsd::Result<Reverted> undo_last(const FileHistory& history, FileWriter& writer,
                                  const FileVersion& last) {
     const auto change = history.change_of(last);
     const FileVersion& known = change ? change->after : last;
     if (can_move_back(history, known)) {
-        return move_back(mount, known);
+        return move_back(writer, known);
     }
     if (!change) {
         return Unexpected{change.error()};
@@ -123,7 +92,7 @@ Cfsd::Result<Reverted> undo_last(const FileHistory& history, const std::string& 
         return Unexpected{Error{file_label(last.path) + " came from " + file_label(known.other) +
                                 ", whose history has gone on since: move or remove it yourself"}};
     }
-    auto done = restore(mount, change->before);
+    auto done = restore(writer, change->before);
     if (done) {
         done->moved_from = known.other;
     }
@@ -140,7 +109,7 @@ Cfsd::Result<std::string> unified_diff(const FileContent& from, const FileConten
     const FileDescriptor output(::memfd_create("diff", MFD_CLOEXEC));
     if (!undo::write_whole(first, from.bytes) || !undo::write_whole(second, to.bytes) ||
         !output.valid()) {
-        return undo::failure("compare", to.version.path);
+        return undo::failure("compare", to.version.path, errno);
     }
     auto child = totem::process::ChildProcess::start(
         {"diff", "-u", "--label=" + undo::diff_label(from.version),
@@ -160,14 +129,14 @@ Cfsd::Result<std::string> unified_diff(const FileContent& from, const FileConten
     return text.str();
 }
 
-Cfsd::Result<Reverted> revert_file(const FileHistory& history, const std::string& mount,
+Cfsd::Result<Reverted> revert_file(const FileHistory& history, FileWriter& writer,
                                    const std::string& path, std::optional<std::uint64_t> number) {
     const auto last = history.find(path, std::nullopt);
     if (!last) {
         return totem::Unexpected{last.error()};
     }
     if (!number) {
-        return undo::undo_last(history, mount, *last);
+        return undo::undo_last(history, writer, *last);
     }
     const auto wanted = history.find(path, number);
     const auto content = wanted ? history.read(*wanted) : totem::Unexpected{wanted.error()};
@@ -182,7 +151,7 @@ Cfsd::Result<Reverted> revert_file(const FileHistory& history, const std::string
         return totem::Unexpected{cfs::control::Error{
             file_label(path) + " is in priv, where a removal cannot be undone: use rm"}};
     }
-    return undo::restore(mount, *content);
+    return undo::restore(writer, *content);
 }
 
 }  // namespace pvecm

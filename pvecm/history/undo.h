@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "pvecm/conflict/file_writer.h"
 #include "pvecm/history/file_history.h"
 
 namespace pvecm {
@@ -17,9 +18,9 @@ struct Reverted {
     std::string moved_from{};  // for "restored", the other end of the rename that was undone
 };
 
-// Gives a file below `mount` the content and mode of version `number`, or undoes its last change.
-[[nodiscard]] Cfsd::Result<Reverted> revert_file(const FileHistory& history,
-                                                 const std::string& mount, const std::string& path,
+// Gives a file the content and mode of version `number`, or undoes its last change.
+[[nodiscard]] Cfsd::Result<Reverted> revert_file(const FileHistory& history, FileWriter& writer,
+                                                 const std::string& path,
                                                  std::optional<std::uint64_t> number);
 
 }  // namespace pvecm

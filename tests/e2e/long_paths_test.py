@@ -24,6 +24,8 @@ def refused(call, *words):
         return error.errno == errno.ENAMETOOLONG
 open('f' * 75, 'w').close()
 os.mkdir('d' * 75)
+os.mkdir('e' * 73)
+print('no room for a longer name', file=open('e' * 73 + '/f', 'w'), flush=True)
 assert refused(os.mkdir, 'x' * 76)
 assert refused(os.mknod, 'x' * 76)
 assert refused(open, 'x' * 76, 'w')
@@ -39,11 +41,24 @@ class LongPaths(files.FilesTest):
     def is_reported(self):
         return "path_too_long" in self.pvecm(1, "explain", "-json", check=False)
 
-    def test_the_longest_path_can_be_backed_up(self):
+    def test_the_longest_path_can_be_backed_up_and_restored(self):
         self.ring([OURS], quorum="files_follow_quorum: yes")
+        self.write(1, "note", "")
+        self.pvecm(1, "backup", "/run/empty")
         self.lab.run(1, "python3", "-c", DESCEND + AT_THE_LIMIT)
         self.pvecm(1, "backup", "/run/backup")
         self.assertFalse(self.is_reported())
+
+        listing = "find top -printf '%p %m %s\\n' | sort"
+        before = self.in_mount(1, listing)
+        self.pvecm(1, "restore", "/run/backup", "-to", "/run/copy")
+        self.assertEqual(self.shell(1, "cd /run/copy; find top | sort"), self.in_mount(1, "find top | sort"))
+        self.in_mount(1, "rm -r top")
+        self.pvecm(1, "restore", "/run/backup", files.MOUNT + "/top/" + ("ä" * 125 + "/") * 16 + "f" * 75)
+        self.pvecm(1, "restore", "/run/backup")
+        self.assertEqual(self.in_mount(1, listing), before)
+        self.pvecm(1, "restore", "/run/empty", "-yes")
+        self.assertNotIn("top", self.listing(1))
 
     @harness.long_only
     def test_a_longer_path_from_release_0_8_is_named_and_can_be_shortened_or_removed(self):

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import signal
+import sys
 import tempfile
 import time
 import unittest
@@ -13,6 +14,7 @@ import harness
 import pmxcfs_db
 from files import MOUNT, FilesTest
 from harness import OURS, PVECM, wait_for
+from scripts import EXPECT
 
 NODE = "nodes/node2"
 GUESTS = """cd nodes/node2; for id in $(seq 100 249); do echo "name: guest$id" >qemu-server/$id.conf; done
@@ -110,6 +112,45 @@ class Revert(FilesTest):
         self.assertNotIn("Earlier", self.revert(3, "e", "-yes"))
         self.assertIn("restored: /etc/pve/d/empty", self.revert(3, "d", "-yes"))
         self.assertIn(": 1. sdn/zones was moved to sdn.old/zones", self.revert(3, "sdn", "-yes"))
+
+    def test_it_deletes_no_file_that_looks_like_its_own(self):
+        self.ring([OURS])
+        names = ".restore.20270101", ".restore.tmp.1", ".revert.tmp.1"
+        self.in_mount(1, "mkdir -p priv d e; cd d; echo x | tee ../e/{0} ../priv/{0} gone {0} {1} {2}".format(*names))
+        self.pvecm(1, "updatecerts")
+        before = self.tree("d e priv")
+        self.in_mount(1, "rm d/gone e/" + names[0])
+        self.pvecm(1, "revert", MOUNT, "-yes")
+        self.assertIn("nothing to restore", self.pvecm(1, "revert", MOUNT))
+        self.assertEqual(self.tree("d e priv"), before)
+
+    def test_a_directory_that_is_not_of_proxmox_returns_closed(self):
+        self.ring([OURS])
+        made = "mine mine/inner sdn sdn/firewall sdn/mine"
+        self.in_mount(1, f"mkdir {made}; echo x | tee mine/inner/a sdn/firewall/b sdn/mine/c; rm -r mine sdn")
+        said = self.pvecm(1, "revert", MOUNT, "-yes")
+        self.assertEqual(self.in_mount(1, "stat -c %a " + made).split(), ["700", "700", "755", "755", "700"])
+        self.shell(1, re.search("closed to all but root.*: (chmod .*)", said)[1])
+        self.assertEqual(self.in_mount(1, "stat -c %a " + made).split(), ["755"] * 5)
+        for mistake in "rm -r mine", "mv mine/inner/a moved; rm -r mine":
+            self.in_mount(1, mistake)
+            self.assertIn("chmod 755 /etc/pve/mine /etc/pve/mine/inner\n", self.pvecm(1, "revert", "mine/inner/a"))
+            self.assertEqual(self.in_mount(1, "stat -c %a mine; cat mine/inner/a"), "700\nx\n")
+
+    def test_a_terminal_shows_progress_and_a_lost_key_is_named(self):
+        self.ring([OURS])
+        self.in_mount(1, "mkdir -p priv; echo x | tee authkey.pub priv/authkey.key user.cfg")
+        self.pvecm(1, "backup", "/run/backup")
+        slowly = "strace", "-o", "/dev/null", "-e", "inject=renameat2:delay_enter=1100ms", PVECM
+
+        def at_a_terminal(*words):
+            return self.lab.run(1, sys.executable, "-c", EXPECT, "[]", *slowly, *words, check=False)
+        self.in_mount(1, "rm authkey.pub priv/authkey.key user.cfg")
+        said = at_a_terminal("revert", MOUNT, "-yes")
+        self.assertRegex(said, r"(?s)Restoring: \d+ of \d+.*logins to the web interface fail.*pvecm updatecerts")
+        self.assertIn("Restoring: 1 of ", at_a_terminal("restore", "/run/backup", "-keep-new"))
+        self.in_mount(1, "rm user.cfg")
+        self.assertNotRegex(self.lab.run(1, *slowly, "revert", MOUNT, "-yes"), "Restoring|updatecerts")
 
     def test_it_waits_for_the_locks_of_proxmox(self):
         self.cluster_of_three()

@@ -48,15 +48,14 @@ TEST(FilesReport, EscapesControlCharactersInNames) {
 TEST(RestoreFiles, NeverReplacesAFileThatAppearedMeanwhile) {
     const Directory directory;
     write_file(directory / "tree/a", "newer");
+    pvecm::FileWriter writer(directory / "tree", pvecm::FileWriter::Target::kMount);
     const pvecm::RestoreOptions options{
-        .directory = directory / "tree",
         .read = [](const auto& /*file*/) { return std::string("saved"); }};
-    const auto results = pvecm::restore_files({{{"/../outside", "file"}, SavedFile::kMissing},
-                                               {{"/a", "file"}, SavedFile::kMissing},
-                                               {{"/b/c", "file"}, SavedFile::kMissing}},
-                                              options);
-    ASSERT_EQ(results.size(), 3U);
-    EXPECT_EQ(results[0].result + results[1].result + results[2].result, "failedfailedrestored");
+    std::string results;
+    for (const char* path : {"/../outside", "/a", "/b/c"}) {
+        results += restore_file(writer, {{path, "file"}, SavedFile::kMissing}, options).result;
+    }
+    EXPECT_EQ(results, "failedfailedrestored");
     EXPECT_EQ(directory.files(), (std::vector<std::string>{"tree/a", "tree/b/c"}));
     EXPECT_EQ(read_file(directory / "tree/a"), "newer");
     EXPECT_EQ(read_file(directory / "tree/b/c"), "saved");

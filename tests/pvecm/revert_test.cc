@@ -36,7 +36,7 @@ TEST(RemovalRun, EndsAtAPauseOfMoreThanTenSeconds) {
 
 TEST(RemovalRun, IsNeitherHiddenNorProlongedByOtherChanges) {
     EXPECT_EQ(run_of({removal("/sdn/.lock", 400), removal("/user.cfg.tmp.77", 300),
-                      removal("/ha/.restore.5", 200), removal("/moved", 150, "moved-away"),
+                      removal("/ha/.restore.tmp.5", 200), removal("/moved", 150, "moved-away"),
                       removal("/a", 100), removal("/edited", 92, "changed"), removal("/b", 84)}),
               "/a after /b");
 }

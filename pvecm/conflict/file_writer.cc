@@ -1,0 +1,189 @@
+#include "pvecm/conflict/file_writer.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdio>
+#include <fcntl.h>
+#include <filesystem>
+#include <fnmatch.h>
+#include <functional>
+#include <sys/stat.h>
+#include <system_error>
+#include <unistd.h>
+
+#include "cfs/core/tree/access.h"
+#include "cfs/core/tree/long_paths.h"
+#include "totem/core/quoting.h"
+
+namespace pvecm {
+
+namespace {
+
+using totem::net::FileDescriptor;
+
+constexpr int kDirectoryFlags = O_PATH | O_DIRECTORY | O_CLOEXEC;
+
+// Besides priv. www-data must be able to enter them.
+constexpr std::array kProxmoxDirectories{"/ceph",
+                                         "/firewall",
+                                         "/ha",
+                                         "/mapping",
+                                         "/nodes",
+                                         "/nodes/*",
+                                         "/nodes/*/lxc",
+                                         "/nodes/*/openvz",
+                                         "/nodes/*/qemu-server",
+                                         "/notification-templates",
+                                         "/notification-templates/default",
+                                         "/sdn",
+                                         "/sdn/fabrics",
+                                         "/sdn/firewall",
+                                         "/virtual-guest"};
+
+bool is_of_proxmox(const std::string& directory) {
+    return cfs::is_private(directory) ||
+           std::ranges::any_of(kProxmoxDirectories, [&](const char* pattern) {
+               return ::fnmatch(pattern, directory.c_str(), FNM_PATHNAME) == 0;
+           });
+}
+
+std::string parent_of(const std::string& path) { return path.substr(0, path.rfind('/')); }
+std::string last_name(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+int error_of(int result) { return result == 0 ? 0 : errno; }
+
+// The name follows from what is written. So a repeat finishes the temporary file of a killed run,
+// and nothing has to be deleted on the guess that it is one.
+std::string draft_name(const std::string& path, std::string_view content) {
+    const std::hash<std::string_view> hash;
+    return ".restore.tmp." + std::to_string(hash(path + '/' + std::to_string(hash(content))));
+}
+
+bool write_content(const FileDescriptor& file, std::string_view bytes) {
+    while (!bytes.empty()) {
+        const ssize_t written = ::write(file.get(), bytes.data(), bytes.size());
+        if (written <= 0) {
+            return false;
+        }
+        bytes.remove_prefix(static_cast<std::size_t>(written));
+    }
+    return true;
+}
+
+}  // namespace
+
+FileWriter::Directory FileWriter::open_parent(const std::string& path) const {
+    FileDescriptor directory(::open(root_.c_str(), kDirectoryFlags));
+    for (const auto& name : std::filesystem::path(parent_of(path)).relative_path()) {
+        if (directory.valid()) {
+            directory = FileDescriptor(::openat(directory.get(), name.c_str(), kDirectoryFlags));
+        }
+    }
+    return directory.valid() ? Directory(std::move(directory)) : totem::Unexpected{errno};
+}
+
+FileWriter::Directory FileWriter::make_parent(const std::string& path) {
+    const std::string parent = parent_of(path);
+    if (auto found = open_parent(path); found || found.error() != ENOENT || parent.empty()) {
+        return found;
+    }
+    const bool closes = !copies_ && !is_of_proxmox(parent);
+    if (const int error = make_directory(parent, {.owner_only = closes})) {
+        return totem::Unexpected{error};
+    }
+    if (closes) {
+        closed_.insert(parent);
+    }
+    return open_parent(path);
+}
+
+bool FileWriter::is_directory(const std::string& path) const {
+    const Directory parent = open_parent(path);
+    struct stat status {};
+    return parent && ::fstatat(parent->get(), last_name(path).c_str(), &status, 0) == 0 &&
+           S_ISDIR(status.st_mode);
+}
+
+int FileWriter::make_directory(const std::string& path, Mode mode) {
+    const Directory parent = make_parent(path);
+    if (!parent) {
+        return parent.error();
+    }
+    const std::string name = last_name(path);
+    const mode_t bits = mode.owner_only ? 0700 : 0755;
+    const int error = error_of(::mkdirat(parent->get(), name.c_str(), bits));
+    if (error != 0 && (error != EEXIST || !is_directory(path))) {
+        return error;
+    }
+    return mode.owner_only || mode.replaces
+               ? error_of(::fchmodat(parent->get(), name.c_str(), bits, 0))
+               : 0;
+}
+
+int FileWriter::write(const std::string& path, std::string_view content, Mode mode) {
+    const std::string draft = draft_name(path, content);
+    // The draft lies beside `near`. That is further up if its path would be too long for the tree.
+    std::string near = path;
+    while (!copies_ && parent_of(near).size() + 1 + draft.size() > cfs::kTreePathBytesMax) {
+        near = parent_of(near);
+    }
+    const Directory parent = make_parent(path);
+    const Directory place = parent ? open_parent(near) : totem::Unexpected{parent.error()};
+    if (!place) {
+        return place.error();
+    }
+    // Not truncated: another node may be about to rename the same draft.
+    const FileDescriptor file(
+        ::openat(place->get(), draft.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0666));
+    const auto set_mode = [&](bool closed) {
+        return (copies_ && !closed) || ::fchmod(file.get(), closed ? 0600 : 0640) == 0;
+    };
+    // Further up, the draft lacks the protection of the file's own directory.
+    if (file.valid() && set_mode(mode.owner_only || near != path) && write_content(file, content) &&
+        ::renameat2(place->get(), draft.c_str(), parent->get(), last_name(path).c_str(),
+                    mode.replaces ? 0 : RENAME_NOREPLACE) == 0) {
+        return near == path || set_mode(mode.owner_only) ? 0 : errno;
+    }
+    const int error = errno;
+    ::unlinkat(place->get(), draft.c_str(), 0);
+    return error;
+}
+
+int FileWriter::move(const std::string& from, const std::string& to) {
+    const Directory source = open_parent(from);
+    const Directory target = source ? make_parent(to) : totem::Unexpected{source.error()};
+    if (!target) {
+        return target.error();
+    }
+    return error_of(::renameat2(source->get(), last_name(from).c_str(), target->get(),
+                                last_name(to).c_str(), RENAME_NOREPLACE));
+}
+
+int FileWriter::remove(const std::string& path) const {
+    const Directory parent = open_parent(path);
+    if (!parent) {
+        return parent.error();
+    }
+    const std::string name = last_name(path);
+    const int error = error_of(::unlinkat(parent->get(), name.c_str(), 0));
+    return error == EISDIR ? error_of(::unlinkat(parent->get(), name.c_str(), AT_REMOVEDIR))
+                           : error;
+}
+
+std::string FileWriter::closed_text() const {
+    std::string names;
+    for (const std::string& directory : closed_) {
+        names += ' ' + totem::shell_word(root_ + directory);
+    }
+    return names.empty() ? ""
+                         : "Directories whose mode is unknown came back closed to all but root. "
+                           "To let www-data read them: chmod 755" +
+                               names + '\n';
+}
+
+std::string write_error_text(int error) {
+    return error == EEXIST ? "the file, or another configuration of this guest, exists"
+                           : std::generic_category().message(error);
+}
+
+}  // namespace pvecm

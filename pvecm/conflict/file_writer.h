@@ -1,0 +1,57 @@
+// FileWriter: puts old files back below a directory, each whole or not at all.
+//
+// It follows a path name by name, since the kernel takes no path as long as the tree's longest.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "totem/core/result.h"
+#include "totem/net/file_descriptor.h"
+
+namespace pvecm {
+
+// Paths are from the root, as in "/storage.cfg". A change returns 0 or an errno.
+class FileWriter {
+  public:
+    enum class Target : bool { kMount, kCopy };
+    struct Mode {
+        bool owner_only = false;
+        bool replaces = false;  // otherwise an existing file is EEXIST
+    };
+
+    FileWriter(std::string root, Target target)
+        : root_(std::move(root)), copies_(target == Target::kCopy) {}
+
+    [[nodiscard]] const std::string& root() const { return root_; }
+    [[nodiscard]] bool copies() const { return copies_; }
+    [[nodiscard]] bool is_directory(const std::string& path) const;
+
+    // These three make the missing directories above their target. In the mount, those that are
+    // not Proxmox's are closed to the group, since they may have been closed before.
+    [[nodiscard]] int write(const std::string& path, std::string_view content, Mode mode);
+    [[nodiscard]] int make_directory(const std::string& path, Mode mode);
+    [[nodiscard]] int move(const std::string& from, const std::string& to);
+    // A file, or an empty directory.
+    [[nodiscard]] int remove(const std::string& path) const;
+
+    // A line about the directories that were closed so; empty if there are none.
+    [[nodiscard]] std::string closed_text() const;
+
+  private:
+    using Directory = totem::Result<totem::net::FileDescriptor, int>;
+
+    [[nodiscard]] Directory open_parent(const std::string& path) const;
+    [[nodiscard]] Directory make_parent(const std::string& path);
+
+    std::string root_;
+    bool copies_;
+    std::set<std::string> closed_;
+};
+
+// For an errno of a FileWriter.
+[[nodiscard]] std::string write_error_text(int error);
+
+}  // namespace pvecm
