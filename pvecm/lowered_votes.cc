@@ -34,7 +34,7 @@ std::string lowered_votes_text(const View& view) {
     if (!view.votequorum || missing.empty() || in_force >= view.configured_votes) {
         return {};
     }
-    return "\nExpected votes are lowered\n--------------------------\n"
+    return "\nLowered expected votes\n----------------------\n"
            "Configured votes: " +
            std::to_string(view.configured_votes) +
            "\nIn force:         " + std::to_string(in_force) +

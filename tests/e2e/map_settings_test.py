@@ -94,7 +94,7 @@ class MapSettings(files.FilesTest):
         self.assertTrue(self.warns(2))
         said = self.pvecm(2, "explain", check=False)
         self.assertNotIn("expected_votes in corosync.conf", said)
-        self.assertIn("Expected votes: 5 in force, 2 configured.", said)
+        self.assertIn("Votes: 5 expected, 2 configured.", said)
 
 
 if __name__ == "__main__":

@@ -116,7 +116,7 @@ class Quorum(Pvecm):
         return cluster
 
     def mark(self, in_force, *missing):
-        return ("\nExpected votes are lowered\n--------------------------\nConfigured votes: 3\n"
+        return ("\nLowered expected votes\n----------------------\nConfigured votes: 3\n"
                 "In force:         %d\nUntil return of:  %s\n" %
                 (in_force, ", ".join("node%d (node %d, 1 vote)" % (n, n) for n in missing)))
 

@@ -55,8 +55,8 @@ TEST_F(PvecmQuorum, StatusWithLoweredVotes) {
     EXPECT_EQ(before_problems(program.out),
               status("status-expected-1.txt") +
                   "\n"
-                  "Expected votes are lowered\n"
-                  "--------------------------\n"
+                  "Lowered expected votes\n"
+                  "----------------------\n"
                   "Configured votes: 3\n"
                   "In force:         1\n"
                   "Until return of:  pve2 (node 2, 1 vote), pve3 (node 3, 1 vote)\n");
