@@ -65,7 +65,13 @@ std::string Published::metrics() const {
         [](const StatusStore& store) { return store.metrics.text(clock_now()); });
 }
 
-StatusVersions Published::status_versions() const { return shared_status_.versions(cluster()); }
+StatusVersions Published::status_versions() const {
+    std::unique_lock lock(mutex_);
+    ClusterInfo cluster = cluster_;
+    std::erase_if(cluster.nodes, [this](const auto& node) { return new_nodes_.contains(node.id); });
+    lock.unlock();
+    return shared_status_.versions(cluster);
+}
 
 bool Published::accepting() const {
     if (accepting_) {
@@ -138,12 +144,29 @@ void Published::publish(Status status) {
 
 void Published::publish(ClusterInfo cluster) {
     const std::lock_guard lock(mutex_);
+    std::map<NodeId, std::string> names;
+    for (const ClusterNode& node : cluster.nodes) {
+        names[node.id] = node.name;
+        const auto before = names_.find(node.id);
+        if (!names_.empty() && (before == names_.end() || before->second != node.name)) {
+            new_nodes_.insert(node.id);
+            addresses_.erase(node.id);
+        }
+    }
+    if (!names.empty()) {
+        names_ = std::move(names);
+    }
     show(std::move(cluster));
+}
+
+std::set<NodeId> Published::take_new_nodes() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(new_nodes_, {});
 }
 
 void Published::publish_address(NodeId node, const std::string& address) {
     const std::lock_guard lock(mutex_);
-    if (std::exchange(addresses_[node], address) != address) {
+    if (!new_nodes_.contains(node) && std::exchange(addresses_[node], address) != address) {
         show(cluster_);
     }
 }

@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "cfs/core/backlog/backlog.h"
@@ -85,6 +86,9 @@ class Published final : public Files {
     // By the API thread: the address that a node gives for itself, shown in place of the node
     // list's from now on.
     void publish_address(NodeId node, const std::string& address);
+    // By the API thread: the ids that the node list has given to a node since the last call. The
+    // values and the address that are known under them may be those of a removed node.
+    [[nodiscard]] std::set<NodeId> take_new_nodes();
 
   private:
     void show(ClusterInfo cluster);  // with the mutex held
@@ -110,6 +114,8 @@ class Published final : public Files {
     PmxcfsStates pmxcfs_;
     totem::host::FollowQuorum follow_quorum_;
     std::map<NodeId, std::string> addresses_;
+    std::map<NodeId, std::string> names_;  // of the last node list; it outlasts the ring daemon
+    std::set<NodeId> new_nodes_;           // until they are taken, their values are not shown
 
     mutable std::mutex writes_mutex_;
     mutable health::WriteWatch writes_;  // by writes_mutex_, as the next

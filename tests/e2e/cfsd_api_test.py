@@ -247,6 +247,26 @@ class ThreeNodes(api_lab.ApiTest):
         self.wait_reply(back, METRICS, (0, self.dump))
         wait_for("the whole log", lambda: back.messages() == ["starting cluster log"] + log, 15)
 
+    def test_a_new_node_does_not_inherit_the_values_of_its_id(self):
+        self.ring([OURS] * 3)
+        one, three = self.connect(1), self.connect(3)
+        three(pve2.set_status("nodeip", pve2.text("192.0.2.3")))
+        three(pve2.set_status("kv/flags", b"1"))
+        self.connect(2)(pve2.set_status("kv/flags", b"2"))
+        self.wait_reply(one, pve2.get_status("kv/flags", "node3"), (0, b"1"))
+        self.assertEqual(one.json(MEMBERS)["nodelist"]["node3"]["ip"], "192.0.2.3")
+        self.stop(3)
+        self.lab.stop(3)
+        self.lab.wait_members([1, 2], 30)
+        self.wait_writable([1, 2])
+        self.pvecm(1, "delnode", "node3")
+        self.pvecm(1, "addnode", "node4", "-nodeid", "3", "-link0", "10.99.0.4")
+        wait_for("the new node", lambda: "node4" in one.json(MEMBERS)["nodelist"], 30)
+        self.assertEqual(one.json(MEMBERS)["nodelist"]["node4"]["ip"], "10.99.0.4")
+        self.assertEqual(one(pve2.get_status("kv/flags", "node4")), (ENOENT, b""))
+        self.assertEqual(one.json(VERSION)["kvstore"]["node4"], {})
+        self.wait_reply(one, pve2.get_status("kv/flags", "node2"), (0, b"2"))
+
     @harness.long_only
     def test_values_from_before_a_restart_make_room_for_new_ones(self):
         self.ring([OURS] * 2)
@@ -349,6 +369,25 @@ class OneNode(api_lab.ApiTest):
         self.wait_rrd(1, "pve-vm-9.0/100", now, "0 1 2 3 4 5 6 7 8 9" + " U" * 7)
         self.assertEqual(self.lab.run(1, "ls", RRD_FILES), "pve-vm-9.0\n")
         self.assertNotIn("unknown", self.log(1))
+
+    def test_a_sample_from_the_future_is_logged_with_a_remedy(self):
+        now = int(time.time())
+
+        def send(name, *ages):
+            for age in ages:
+                self.client(pve2.set_status("rrd/pve2-storage/node1/" + name, pve2.text("%d:9:1" % (now - age))))
+        self.start_rrdcached(1)
+        send("resent", 0, 290)
+        send("local", -86400, 0)
+        file = RRD_FILES + "/pve2-storage/node1/local"
+        self.wait_log(1, file + " has a sample that is dated 86400 s ahead")
+        self.assertIn("stop rrdcached on this node, remove the file, and start rrdcached", self.log(1))
+        self.signal_rrdcached(1, signal.SIGTERM)
+        wait_for("the end of rrdcached", lambda: "rrdcached" not in self.lab.run(1, "ls", "/run"), 20)
+        self.lab.run(1, "rm", file)
+        self.start_rrdcached(1)
+        send("local", -1)
+        self.wait_rrd(1, "pve2-storage/node1/local", now + 1, "9 1")
 
     def test_requests_of_a_newer_proxmox_are_logged_once_and_warned_of(self):
         for value in 1, 2:

@@ -130,8 +130,14 @@ void StatusMember::on_message(totem::Instant now, const client::Message& message
 // Values from before the owner's restarts must not keep its present ones out of a full copy.
 void StatusMember::on_value(NodeId owner, const ValueUpdate& update) {
     if (!store_->values.receive(owner, update)) {
-        store_->values.forget(owner);
-        to_ask_.insert(owner);
+        forget(owner);
+    }
+}
+
+void StatusMember::forget(NodeId node) {
+    store_->values.forget(node);
+    if (others_.contains(node)) {
+        to_ask_.insert(node);
     }
 }
 

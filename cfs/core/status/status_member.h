@@ -49,6 +49,9 @@ class StatusMember {
     // Begin with Open. After changing the store, step with Wake.
     [[nodiscard]] StatusEffects step(totem::Instant now, const totem::client::Input& input);
 
+    // Drops the copy of that node's values. If it is a member, the next step asks for them again.
+    void forget(NodeId node);
+
     [[nodiscard]] const totem::client::GroupClient& client() const noexcept { return client_; }
 
   private:

@@ -110,6 +110,7 @@ class ApiThread::Loop {
             if (listen_at_ && now >= *listen_at_) {
                 listen(now);
             }
+            group_.forget_reused_ids();
             if (service_) {
                 service_->serve();
             }

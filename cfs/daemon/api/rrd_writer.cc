@@ -1,6 +1,7 @@
 #include "cfs/daemon/api/rrd_writer.h"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <condition_variable>
 #include <ctime>
@@ -21,6 +22,18 @@
 namespace cfs {
 
 namespace {
+
+// The time of a file's newest sample, if rrdcached has refused another as not newer than that.
+std::optional<std::uint64_t> newest_time_in(std::string_view error) {
+    constexpr std::string_view kBefore = "when last update time is ";
+    const std::size_t found = error.find(kBefore);
+    if (found == std::string_view::npos) {
+        return std::nullopt;
+    }
+    std::uint64_t time = 0;
+    std::from_chars(error.begin() + found + kBefore.size(), error.end(), time);
+    return time;
+}
 
 // The client of rrdcached in librrd.so.8. Every call may block.
 class RrdClient {
@@ -51,10 +64,24 @@ class RrdClient {
             disconnect_();  // rrdcached may have been restarted
             sent = send(sample, update, generation);
         }
-        return sent ? problem : update.file + ": " + get_error_();
+        if (!sent) {
+            return update.file + ": " + get_error_();
+        }
+        // After a restart, the other nodes send recent samples that the file has already.
+        const std::uint64_t newest = newest_time_in(get_error_()).value_or(0);
+        const std::uint64_t ahead = newest - std::min(newest, update.time);
+        return ahead > static_cast<std::uint64_t>(kMetricLifetime.count())
+                   ? ahead_text(update, ahead)
+                   : problem;
     }
 
   private:
+    [[nodiscard]] std::string ahead_text(const RrdUpdate& update, std::uint64_t seconds) const {
+        return path_of(update) + " has a sample that is dated " + std::to_string(seconds) +
+               " s ahead, so its graph is empty until then. Check the nodes' clocks. To start "
+               "that graph anew, stop rrdcached on this node, remove the file, and start rrdcached";
+    }
+
     // Proxmox VE may be upgraded while cfsd runs. Says what went wrong; empty: nothing.
     std::string read_host() {
         std::error_code error;
@@ -103,6 +130,7 @@ class RrdClient {
         return ::access(path_of(update).c_str(), F_OK) == 0;
     }
 
+    // Also true if rrdcached refuses the sample only for its time.
     bool send(const MetricSample& sample, const RrdUpdate& update, RrdGeneration generation) {
         clear_error_();
         if (connect_(("unix:" + socket_).c_str()) != 0 ||
@@ -110,10 +138,8 @@ class RrdClient {
             return false;
         }
         const char* values = update.values.c_str();
-        // After a restart the other nodes send samples that the file has already.
         return update_(path_of(update).c_str(), 1, &values) == 0 ||
-               std::string_view(get_error_()).find("illegal attempt to update using time") !=
-                   std::string_view::npos;
+               newest_time_in(get_error_()).has_value();
     }
 
     bool create(const RrdUpdate& update, const std::vector<std::string>& definition) {

@@ -49,6 +49,13 @@ void StatusGroup::run(Instant now) {
     rrd_.write(std::move(samples));
 }
 
+void StatusGroup::forget_reused_ids() {
+    for (const NodeId node : published_->take_new_nodes()) {
+        published_->shared_status().use(
+            [&](const StatusStore& /*store*/) { member_.forget(node); });
+    }
+}
+
 void StatusGroup::note_unknown(Instant now, const std::string& what) {
     if (published_->shared_status().use(
             [&](StatusStore& store) { return store.unknown.note(now, what); })) {

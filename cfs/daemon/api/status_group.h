@@ -29,6 +29,8 @@ class StatusGroup {
     [[nodiscard]] int fd() const noexcept { return transport_.fd(); }
     [[nodiscard]] std::optional<Instant> wake_at() const;
     void run(Instant now);
+    // Call it before clients are served. A new node must not inherit the values of a removed one.
+    void forget_reused_ids();
     // A client has used a call or a format that cfsd does not know.
     void note_unknown(Instant now, const std::string& what);
 

@@ -42,6 +42,24 @@ TEST_F(PublishedTest, NothingIsShownAsWritableOnceTheLeaseHasEnded) {
     EXPECT_FALSE(published_.writable());
 }
 
+TEST_F(PublishedTest, ANodeIsNewIfTheLastListLackedItsIdOrGaveItAnotherName) {
+    using cfs::NodeId;
+    const auto new_after = [this](std::vector<cfs::ClusterNode> nodes) {
+        published_.publish(cfs::ClusterInfo{.nodes = std::move(nodes)});
+        return published_.take_new_nodes();
+    };
+    const cfs::ClusterNode one{"n1", NodeId{1}};
+    const cfs::ClusterNode two{"n2", NodeId{2}};
+    EXPECT_TRUE(new_after({one, two}).empty());
+    EXPECT_TRUE(new_after({}).empty());  // the ring daemon restarts
+    EXPECT_TRUE(new_after({one, two}).empty());
+    EXPECT_TRUE(new_after({one}).empty());
+    EXPECT_EQ(new_after({one, two}), std::set{two.id});
+    published_.publish_address(two.id, "10.0.0.2");
+    EXPECT_EQ(new_after({one, {"other", two.id, false, "10.0.0.9"}}), std::set{two.id});
+    EXPECT_EQ(published_.cluster().nodes.back().address, "10.0.0.9");
+}
+
 TEST_F(PublishedTest, NothingIsAskedForBeforeTheFirstStatus) {
     EXPECT_FALSE(published_.writable());
     EXPECT_FALSE(published_.accepting());
