@@ -66,6 +66,17 @@ class Decisions(unittest.TestCase):
         self.assertEqual(done.stderr, "", done.stdout)
         return done.stdout.strip()
 
+    def test_the_unit_of_a_kept_pmxcfs_runs_it_under_its_own_name_once_the_link_exists(self):
+        self.write("lib/systemd/system/pve-cluster.service.distrib", "ExecStart=/usr/bin/pmxcfs\n")
+        self.write("etc/systemd/system/other.service", "")
+        keep = """. <(sed -E "s,([= ])(/etc/systemd|/lib/systemd|/usr/libexec),\\1$1\\2,g" packaging/debian/functions)
+            keep_pmxcfs && grep ExecStart $pmxcfs_unit"""
+        self.assertEqual(self.shell(keep), "ExecStart=@/usr/bin/pmxcfs.distrib /usr/bin/pmxcfs")
+        link = "usr/libexec/quorate/proxmox/pmxcfs"
+        self.write(link, "")
+        for before in "", 'rm "$1"/etc/systemd/system/*; ':
+            self.assertEqual(self.shell(before + keep), "ExecStart=@%s /usr/bin/pmxcfs" % (self.root / link))
+
     def login(self, settings):
         self.write("corosync.conf", NODE % (1, 1, 1) + NODE % (2, 2, 2))
         self.write(".members", '  "n2": { "id": 2, "online": 1, "ip": "192.0.2.2"}\n')

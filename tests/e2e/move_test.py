@@ -77,6 +77,7 @@ class Move(move_cluster.MoveTest):
         self.assertEqual([lab.unit(1, unit) for unit in ("corosync", "cfsd")], ["active"] * 2)
         lab.shell(1, "quorate-move to-pmxcfs")
         self.wait_pmxcfs(lab.nodes(), "yes")
+        self.assertTrue(lab.runs(2, "pmxcfs"))
         lab.install("corosync")
         lab.shell(3, "dpkg --purge quorate")
         lab.reboot(3)
