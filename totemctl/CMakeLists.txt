@@ -7,6 +7,7 @@ quorate_shell(totemctl_tools
 quorate_compile_alone(cmapctl.cc cpgtool.cc keygen.cc quorumtool.cc)
 # The tools wait for daemons, not for the processor.
 target_compile_options(totemctl_tools PRIVATE -Og)
+target_compile_definitions(totemctl_tools PRIVATE QUORATE_RELEASE="${PROJECT_VERSION}")
 pkg_check_modules(CPG_DOOR REQUIRED IMPORTED_TARGET libcpg)
 target_link_libraries(totemctl_tools PRIVATE PkgConfig::CPG_DOOR)
 

@@ -39,13 +39,25 @@ const corosync_cfg_node_status_v1& witness(const Links& links) {
     return *found;
 }
 
+bool has_several_links(const corosync_cfg_node_status_v1& node) {
+    return std::ranges::count_if(node.link_status,
+                                 [](const auto& status) { return status.enabled != 0; }) > 1;
+}
+
+// With udp and udpu, a node's status has that node's address, and corosync's tool shows another
+// node's. It has only one network there, so with several this host's address can be shown.
+std::string address_on(const Links& links, std::size_t link) {
+    const auto own =
+        std::ranges::find_if(links.nodes, [&](const auto& node) { return is_self(links, node); });
+    const bool shows_own = !is_knet(links) && own != links.nodes.end() && has_several_links(*own);
+    return (shows_own ? *own : witness(links)).link_status[link].src_ipaddr;
+}
+
 // Empty for a path without a fault on a single network, so that the output equals corosync's there.
 std::string detail_text(const Links& links, const corosync_cfg_node_status_v1& node,
                         std::size_t link, const std::string& indent) {
     const auto path = links.paths.find({node.nodeid, link});
-    const auto networks = std::ranges::count_if(
-        node.link_status, [](const auto& status) { return status.enabled != 0; });
-    if (path == links.paths.end() || (networks == 1 && !path->second.reason)) {
+    if (path == links.paths.end() || (!has_several_links(node) && !path->second.reason)) {
         return {};
     }
     std::string text;
@@ -141,12 +153,11 @@ nlohmann::ordered_json node_links_json(const Links& all, const corosync_cfg_node
 std::string links_text(const Links& links, bool brief) {
     std::string text = heading(links);
     for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
-        const auto& status = witness(links).link_status[link];
-        if (status.enabled == 0) {
+        if (witness(links).link_status[link].enabled == 0) {
             continue;
         }
         text += "LINK ID " + std::to_string(link) + ' ' + transport_of(links, link) +
-                "\n\taddr\t= " + status.src_ipaddr + '\n' +
+                "\n\taddr\t= " + address_on(links, link) + '\n' +
                 (brief ? "\tstatus\t= " + digits(links, link) + '\n'
                        : "\tstatus:\n" + lines(links, link));
     }

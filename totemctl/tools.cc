@@ -9,6 +9,8 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "totem/core/quoting.h"
+
 namespace totemctl {
 
 namespace {
@@ -33,7 +35,7 @@ void print_usage(std::ostream& out) {
         out << "  " << tool.word << std::string(8 - tool.word.size(), ' ') << tool.description
             << (tool.name.empty() ? "" : " (" + std::string(tool.name) + ')') << '\n';
     }
-    out << "\ntotemctl TOOL -h shows its options.\n";
+    out << "\ntotemctl TOOL -h shows its options, and totemctl --version the release.\n";
 }
 
 // These tools are commands of our pvecm. In PATH, that name may be Proxmox's program.
@@ -79,9 +81,16 @@ int run_program(const std::vector<std::string>& words) {
         return tool->run(arguments);
     }
     const std::string word = words.size() > 1 ? words[1] : "";
+    if (word == "--version") {
+        std::cout << "Quorate totemctl " QUORATE_RELEASE "\n";
+        return kDone;
+    }
     const auto* tool = std::ranges::find(kTools, word, &Tool::word);
     if (tool == kTools.end()) {
         const bool asked = word == "-h" || word == "--help";
+        if (!asked && words.size() > 1) {
+            complain("totemctl has no tool '" + totem::printable_text(word) + "'");
+        }
         print_usage(asked ? std::cout : std::cerr);
         return asked ? kDone : kFailed;
     }

@@ -121,6 +121,8 @@ class NetworksTest(files.FilesTest):
         shown = json.loads(self.lab.run(1, harness.client("totemctl"), "cfg", "-s", "--json"))
         path = shown["nodes"][1]["links"][network]["path"]
         self.assertEqual((path["state"], path["in_use"], path["out"]["fault"]), ("down", False, "dead"))
+        self.assertIn("addr\t= %s\n" % self.lab.address(1, network),
+                      self.lab.run(1, harness.client("totemctl"), "cfg", "-s"))
         self.recover()
 
     def lose_frames(self, network):

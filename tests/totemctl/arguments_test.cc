@@ -69,15 +69,23 @@ TEST(TotemctlProgram, NamesOfTheTools) {
 }
 
 TEST(TotemctlProgram, NoTool) {
-    for (const std::vector<std::string>& words :
-         std::vector<std::vector<std::string>>{{"totemctl"}, {"totemctl", "quorumtool"}}) {
-        CaptureStderr();
-        EXPECT_EQ(totemctl::run_program(words), 1);
-        EXPECT_TRUE(GetCapturedStderr().starts_with("usage: totemctl TOOL [OPTIONS]\n"));
-    }
+    CaptureStderr();
+    EXPECT_EQ(totemctl::run_program({"totemctl"}), 1);
+    const std::string usage = GetCapturedStderr();
+    EXPECT_TRUE(usage.starts_with("usage: totemctl TOOL [OPTIONS]\n"));
+    CaptureStderr();
+    EXPECT_EQ(totemctl::run_program({"totemctl", "qourum"}), 1);
+    EXPECT_EQ(GetCapturedStderr(), "totemctl has no tool 'qourum'\n" + usage);
     CaptureStdout();
     EXPECT_EQ(totemctl::run_program({"totemctl", "--help"}), 0);
     EXPECT_NE(GetCapturedStdout().find("corosync-quorumtool"), std::string::npos);
+}
+
+TEST(TotemctlProgram, Version) {
+    CaptureStdout();
+    EXPECT_EQ(totemctl::run_program({"totemctl", "--version"}), 0);
+    const std::string printed = GetCapturedStdout();
+    EXPECT_EQ(printed.substr(0, printed.find_first_of("0123456789")), "Quorate totemctl ");
 }
 
 // A wish for a form that there is not must not pass for an answer.

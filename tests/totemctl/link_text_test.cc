@@ -51,6 +51,24 @@ TEST(TotemctlLinkText, LinksOfKnet) {
               "LINK ID 1 sctp\n\taddr\t= 10.81.1.11\n\tstatus\t= n31\n");
 }
 
+TEST(TotemctlLinkText, WithSeveralNetworksOfUdpTheAddressIsThisHosts) {
+    const auto text_with = [](unsigned networks) {
+        Links links{.self = NodeId{1},
+                    .transport = "udp",
+                    .nodes = {node(1, true, networks), node(2, true, networks)}};
+        for (auto& link : links.nodes[1].link_status) {
+            std::strcpy(link.src_ipaddr, link.dst_ipaddr);
+        }
+        return links_text(links, true);
+    };
+    EXPECT_EQ(text_with(2),
+              "Local node ID 1, transport udp\n"
+              "LINK ID 0 \n\taddr\t= 10.81.0.11\n\tstatus\t= n3\n"
+              "LINK ID 1 \n\taddr\t= 10.81.1.11\n\tstatus\t= n3\n");
+    // As corosync's tool prints it.
+    EXPECT_NE(text_with(1).find("addr\t= 10.81.0.12\n"), std::string::npos);
+}
+
 TEST(TotemctlLinkText, NodesThatCanBeReached) {
     Links links{.self = NodeId{1},
                 .nodes = {node(1, true, 1), node(2, true, 1), node(3, false, 1)}};
