@@ -104,11 +104,12 @@ void add_one_cluster_options(CLI::App& command, Arguments& arguments) {
     preflight->excludes(nodes, "--networks", "--latency", "--round-trip", "--loss");
 }
 
-// The help would otherwise list, for each option, all others that it excludes.
+// The help would otherwise list each option's type, its range and all others that it excludes.
 void finish_help(CLI::App& command, const std::string& example) {
     for (CLI::Option* option : command.get_options()) {
-        const std::string form = option->get_type_name();
-        option->option_text(option->get_expected() == 0 ? " " : form.substr(0, form.find(':')));
+        const std::string type = option->get_type_name();
+        const std::string form = type.substr(0, type.find(':'));
+        option->option_text(option->get_expected() == 0 ? " " : form.ends_with("INT") ? "N" : form);
     }
     command.footer("Example:\n  totem-sim " + command.get_name() + ' ' + example);
 }
@@ -188,6 +189,8 @@ void add_twins(CLI::App& app, Arguments& arguments) {
     finish_help(command, "--seeds 100 --out .");
 }
 
+constexpr const char* kForDevelopers = "For developers";
+
 void add_run_options(CLI::App& command, Request& request, std::string& layer) {
     command.add_option("--nodes", request.nodes, "nodes of the cluster, 1 to 128")
         ->check(CLI::Range(1U, kNodesMax));
@@ -198,9 +201,10 @@ void add_run_options(CLI::App& command, Request& request, std::string& layer) {
             "--transport",
             [&request](const std::string& name) { request.transport = transport_named(name); },
             "by default each seed draws one")
-        ->check(CLI::IsMember({"udp", "udpu", "knet"}));
+        ->check(CLI::IsMember({"udp", "udpu", "knet"}))
+        ->type_name("udp|udpu|knet");
     command.add_option("--seed", request.first_seed, "the (first) seed");
-    command.add_option("--seconds", request.seconds, "simulated seconds of a run")
+    command.add_option("--seconds", request.seconds, "simulated seconds of a run, 10 to 36000")
         ->check(CLI::Range(10, 36000));
     command
         .add_option("--faults", request.profile,
@@ -208,20 +212,28 @@ void add_run_options(CLI::App& command, Request& request, std::string& layer) {
         ->check([](const std::string& name) {
             return profile_exists(name) || name == "list" ? std::string()
                                                           : "list, or one of: " + profile_names();
-        });
+        })
+        ->type_name("PROFILE");
     command
         .add_option("--layer", layer, "ring: the ring alone; stack: everything that totemd runs")
-        ->check(CLI::IsMember({"ring", "stack"}));
+        ->check(CLI::IsMember({"ring", "stack"}))
+        ->type_name("ring|stack")
+        ->group(kForDevelopers);
     command
         .add_option_function<std::string>(
             "--timers",
             [&request](const std::string& name) { request.timers = timers_named(name); },
             "shipped: totemd's defaults (odd seeds); short: a token of mostly 300 ms or 1 s (even "
             "seeds); legacy: short, and no phase ends early")
-        ->check(CLI::IsMember({"shipped", "short", "legacy"}));
+        ->check(CLI::IsMember({"shipped", "short", "legacy"}))
+        ->type_name("NAME")
+        ->group(kForDevelopers);
     command.add_option("--scenario", request.scenario, "the same as the argument file")
-        ->check(CLI::ExistingFile);
-    command.add_option("file", request.scenario, "run this scenario file")->excludes("--scenario");
+        ->check(CLI::ExistingFile)
+        ->type_name("FILE");
+    command.add_option("file", request.scenario, "run this scenario file")
+        ->excludes("--scenario")
+        ->type_name("FILE");
 }
 
 void add_run(CLI::App& app, Arguments& arguments) {
@@ -244,6 +256,11 @@ void add_run(CLI::App& app, Arguments& arguments) {
     add_ha_options(run, arguments.setup);
     add_output_options(run, arguments);
     run.get_option("--json")->excludes("--log", "--trace", "--counters");
+    for (const char* name :
+         {"--enforce", "--floor", "--keep-going", "--trace", "--hashes", "--counters"}) {
+        run.get_option(name)->group(kForDevelopers);
+    }
+    finish_help(run, "--nodes 3 --faults files --seeds 10");
 }
 
 }  // namespace
@@ -256,7 +273,8 @@ void add_commands(CLI::App& app, Arguments& arguments) {
     add_run(app, arguments);
     CLI::App& shrink = *app.add_subcommand("shrink", "Find the fewest faults that fail alike");
     add_run_options(shrink, arguments.request, arguments.layer);
-    shrink.add_option("--out", arguments.out, "write the scenario here");
+    shrink.add_option("--out", arguments.out, "write the scenario here")->type_name("FILE");
+    finish_help(shrink, "--nodes 3 --faults files --seed 7 --out failing.toml");
 }
 
 }  // namespace sim

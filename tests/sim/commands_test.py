@@ -279,6 +279,13 @@ class Plan(SimulatorTest):
 
 
 class Output(SimulatorTest):
+    def test_the_help_has_plain_values_and_the_options_for_developers_apart(self):
+        for command in "partition", "latency", "plan", "twins", "run", "shrink":
+            self.assertNotRegex(self.text(command + " --help"), r"\bU?INT\b|TEXT| in \[|Excludes")
+        usual, others = self.text("run --help").split("For developers:")
+        self.assertIn("--nodes N ", usual)
+        self.assertIn("--hashes", others)
+
     def test_a_written_scenario_passes_or_fails_with_its_expectations(self):
         self.write("soon.toml", SCENARIO % "10s")
         self.write("late.toml", SCENARIO % "1s")
