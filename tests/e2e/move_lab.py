@@ -133,7 +133,7 @@ class Lab:
             (self.shared / node / "units/pve-cluster").rename(self.shared / node / "units/cfsd")
         write(self.shared / "node1/alone")
 
-    def run(self, command: str, fail: int = 0, event: str = "true") -> list[str]:
+    def run(self, command: str, fail: int = 0, event: str = "true", answer: str = "yes") -> list[str]:
         """What the command prints and calls, and how it leaves the nodes. `fail` and `event`: see lab_act."""
         write(self.shared / "calls", "0\n")
         write(self.shared / "transcript")
@@ -143,8 +143,8 @@ class Lab:
                        "LAB_EVENT": event}
         with open(self.shared / "transcript", "a") as transcript:
             status = subprocess.run([self.shared / "chroot", self.roots["node1"], *command.split()], env=environment,
-                                    input=b"yes\n", stdout=transcript, stderr=transcript, timeout=600,
-                                    start_new_session=True).returncode
+                                    input=answer.encode() + b"\n", stdout=transcript, stderr=transcript,
+                                    timeout=600, start_new_session=True).returncode
         text = (self.shared / "transcript").read_text()
         text = re.sub(r"(?m)^.*, \d+:\d\d so far\n", "", text)  # on a very busy machine
         text = re.sub(r"(?m)^.*: line \d+: +\d+ Killed .*\n", "", text)
@@ -162,6 +162,12 @@ class Lab:
         keys = [path.name + ("=old" if path.read_bytes() == KEY.encode() else "=new")
                 for path in sorted(root.glob("etc/corosync/authkey*"))]
         return "=> %s: %s" % (node, "; ".join(parts + [" ".join(keys)] * (keys != ["authkey=old"])))
+
+    def files(self) -> dict[pathlib.Path, bytes]:
+        """Of all nodes: configuration, state, programs, packages and running units."""
+        tops = [self.roots[node] / top for node in self.nodes for top in ("etc", "var/lib", "var/cache", "usr/share")]
+        return {path: path.read_bytes() if path.is_file() else b""
+                for top in tops + [self.shared / node for node in self.nodes] for path in top.rglob("*")}
 
     def install_command(self, package: str) -> str:
         """Puts the package on node1, as a file and unpacked. The unpacked command hands over to that of the file."""

@@ -151,6 +151,21 @@ class Transcripts(unittest.TestCase):
         self.lab.run(command, event="! lab_at 'node2$ apt-get install --fix-broken'")
         self.assertIn("Note: node2: an earlier move is unfinished", "\n".join(self.lab.run(check)))
 
+    def test_the_answer_no_changes_nothing(self):
+        def to_cfsd_without_a_node():
+            self.beside_pmxcfs(count=3, device=True)  # so it cannot be locked out
+            self.lab.switch_off("node3")
+            return "quorate-move to-cfsd --without node3"
+        table = self.install, self.back, to_cfsd_without_a_node
+        scripts = "".join(path.read_text() for path in move_scripts.PACKAGING.glob("move/**/*.sh"))
+        questions = re.findall(r"(?m)^[^#\n]*\bconfirm\b(?!\()", scripts)
+        self.assertEqual(len(questions), len(table), "a question has no row")
+        for prepare in table:
+            command = prepare()
+            before = self.lab.files()
+            self.assertIn("Go on? (yes/no) no", self.lab.run(command, answer="no"))
+            self.assertEqual(self.lab.files(), before, command)
+
     def test_an_empty_name_of_a_node_is_refused(self):
         for names in ",", ",node2", "node2,,node3":
             said = self.lab.run(self.back() + " --without " + names)

@@ -1,0 +1,176 @@
+#!/usr/bin/env python3
+"""Each question of pvecm gets the answer no, and each -dry-run runs. Nothing changes, on any machine.
+
+move_transcripts_test.py does the same for quorate-move.
+"""
+
+import collections
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import unittest
+from typing import NamedTuple
+
+import changes
+import harness
+import machines
+from harness import wait_for
+from machines import CONF, KEY, SHARED_CONF
+from scripts import EXPECT
+
+
+class Row(NamedTuple):
+    command: str
+    shows: str  # a part of the question, or of the output if there is none
+    asked_in: str = ""  # the file below pvecm/ that has the question
+    node: int = 1
+    status: int = 255
+
+
+# By the state of the cluster: a pair, and a third machine with a guest.
+TABLE = {
+    "healthy": [
+        Row("restore /run/backup", "Files to replace or remove", "commands/backup.cc"),
+        Row("restore /run/backup -dry-run", "replace: /etc/pve/note", status=0),
+        Row("restore /run/backup -dry-run -yes -to /run/copy", "create: /run/copy/note", status=0),
+        Row("revert /etc/pve", "Files and directories to create", "history/directory_revert.cc"),
+        Row("revert /etc/pve -dry-run -yes", "create: /etc/pve/gone/file", status=0),
+        Row("revert note -dry-run", "-dry-run is for a directory"),
+        Row("leave -purge", "Separate node1", "commands/leave.cc"),
+        Row("sleep node2", "Put node2 to sleep?", "commands/sleep.cc"),
+        Row("add node1 -keep-guests", "Join cluster 'lab'?", "membership/join.cc", node=3),
+    ],
+    "cut": [
+        Row("expected 1", "Expect 1 vote instead of 2", "commands/expected.cc"),
+        Row("delnode node2 -purge", "Is it off, or separated?", "commands/delnode.cc"),
+        Row("config apply -offline /run/alone.conf", "Are they off for good?", "offline/offline_change.cc"),
+    ],
+    "saved": [
+        Row("conflict restore -all", "Replace these current files?", "commands/conflict.cc"),
+        Row("conflict dismiss", "Delete them?", "commands/conflict.cc"),
+    ],
+    "device": [Row("qdevice remove", "Is each missing node off", "commands/qdevice.cc")],
+    # This question is only about the directory, and the node is removed anyway.
+    "directory": [Row("delnode node2", "Also delete /etc/pve/nodes/node2", "commands/delnode.cc", status=0)],
+}
+ROWS = [row for rows in TABLE.values() for row in rows]
+
+FILES = """cd /etc/pve; mkdir -p gone priv nodes/node2/lxc
+    echo old | tee note gone/file nodes/node2/lxc/100.conf priv/.restore.20270101 priv/.restore.tmp.1
+    pvecm backup /run/backup; echo new >note; rm -r gone"""
+DEVICE = "  device {\n    model: net\n    votes: 1\n    net {\n      host: 10.99.0.3\n    }\n  }\n"
+# Write bits only show whether the node has quorum, and the virtual files are left out.
+LIST = r"""list() { find "$@" -type f -printf '%p %M %s %T@\n' -o -printf '%p %M %l\n' | sed -E 's/ (.r)w/ \1-/'; }
+    """
+NODES = "list /etc/pve/nodes"
+# The lab keeps all changes of /etc and /var below /run/over. Left out are logs, the daemons' own records, and
+# empty lock files.
+EVERYTHING = r"""list /etc/pve -regex '/etc/pve/\.[a-z]*' -o
+    list /run \( -path '/run/over/*/work' -o -path /run/over/var/log -o -name 'cfs.db*' -o -name 'history.db*' \
+        -o -name totemd_records -o -name '*ringid_*' -o -name 'pvecm.lock*' ! -name '*.wake-done' -empty \) -prune -o
+    grep -w version /etc/pve/.status; pvecm conflict show
+    pgrep -l -x 'totemd|cfsd'; totemctl quorum -s | grep -i votes"""
+
+
+class EveryQuestionHasARow(unittest.TestCase):
+    def test_by_the_source(self):
+        top = pathlib.Path(harness.SOURCE, "pvecm")
+        asking = collections.Counter(str(path.relative_to(top)) for path in top.rglob("*.cc")
+                                     for _ in re.findall(r"dialog::(ask|agrees|refusal)\(", path.read_text()))
+        self.assertEqual(asking, collections.Counter(row.asked_in for row in ROWS if row.asked_in))
+
+    def test_by_the_help(self):
+        printed = subprocess.check_output([harness.PVECM, "help", "-verbose"], text=True)
+        usages = {re.match(r"pvecm ([a-z -]*[a-z])", usage)[1]: usage for usage in printed.split("USAGE: ")[2:]}
+
+        def commands_with(option):
+            return {name for name, usage in usages.items() if re.search(r"(?m)^ +%s " % option, usage)}
+
+        def commands_of(rows):
+            return {name for name in usages for row in rows if (row.command + " ").startswith(name + " ")}
+        self.assertEqual(commands_with("-dry-run"), commands_of([row for row in ROWS if "-dry-run" in row.command]))
+        # conflict restore has -force instead.
+        self.assertEqual(commands_with("-yes") | {"conflict restore"},
+                         commands_of([row for row in ROWS if row.asked_in]))
+
+
+class Unconfirmed(machines.MachinesTest):
+    maxDiff = None
+
+    def state(self, script):
+        return {"node%d: %s" % (node, line) for node in self.lab.nodes()
+                for line in self.lab.attempt(node, "bash", "-c", LIST + script)[1].splitlines()}
+
+    def settled_state(self, script):
+        states = [self.state(script)]
+        wait_for("two equal states", lambda: states.append(self.state(script)) or states[-1] == states[-2], 60)
+        return states[-1]
+
+    def play(self, name, script=EVERYTHING):
+        for row in TABLE[name]:
+            with self.subTest(row.command):
+                before = self.settled_state(script)
+                steps = [(row.shows, "no")] if row.asked_in else []
+                status, out, err = self.lab.attempt(row.node, sys.executable, "-c", EXPECT, json.dumps(steps),
+                                                    "pvecm", *row.command.split())
+                self.assertEqual(status, row.status, out + err)
+                self.assertIn(row.shows, out)
+                self.assertIn("node1: /etc/pve/nodes/node2 d", "".join(before))
+                self.assertEqual(self.state(script), before, out)
+
+    def pair(self, quorum, spare=0):
+        self.lab = lab = self.machines(2 + spare)
+        for node in 1, 2:
+            lab.write(node, CONF, changes.config_text(2, "knet", 3000).replace("quorum {\n", "quorum {\n" + quorum))
+            lab.write(node, KEY, "quorate test key " * 16, "400")
+            lab.start_daemons(node)
+        lab.wait_writable([1, 2], 60)
+        wait_for("the cluster's corosync.conf", lambda: lab.attempt(1, "test", "-e", SHARED_CONF)[0] == 0, 30)
+        lab.shell(1, FILES)
+        return lab
+
+    def test_a_healthy_pair_and_a_machine_that_could_join(self):
+        lab = self.pair("", spare=1)
+        lab.start_daemons(3, ["cfsd"])
+        lab.wait_writable([3])
+        lab.shell(3, "mkdir -p /etc/pve/nodes/node3/lxc; echo 'memory: 512' >/etc/pve/nodes/node3/lxc/101.conf")
+        self.play("healthy")
+        self.play("directory", NODES)
+
+    def test_a_pair_that_is_cut_and_writes_on_both_sides(self):
+        lab = self.pair("  files_follow_quorum: yes\n")
+        lab.write(1, "/run/alone.conf", re.sub(r"  node {\n    name: node2[^}]*}\n", "", lab.run(1, "cat", CONF)))
+        lab.lab("partition", "1", "2")
+        for node in 1, 2:
+            lab.wait_members([node], 60, quorate=False)
+        self.play("cut")
+        for node in 1, 2:
+            lab.pvecm(node, "expected", "1", "-yes")
+            lab.wait_writable([node], 60)
+            lab.shell(node, "hostname >/etc/pve/note")
+        status = lab.pvecm(1, "status")
+        lab.lab("heal")
+        lab.wait_members([1, 2], 60)
+        for node in 1, 2:
+            wait_for("saved changes", lambda: "differs" in lab.attempt(node, "pvecm", "conflict", "show")[1], 60)
+        lab.wait_writable([1, 2], 60)
+        self.play("saved")
+        self.assert_each_label_stands_once(status)
+
+    def assert_each_label_stands_once(self, status):
+        """Scripts take a number from the line that has its label."""
+        self.assertIn("expected votes are lowered on node1", status)
+        for label in "Expected votes", "Highest expected", "Total votes", "Nodes:", "Quorum:", "Quorate:", "Flags:":
+            self.assertEqual(status.count(label), 1, status)
+
+    def test_a_pair_that_has_lost_a_node_and_its_device(self):
+        lab = self.pair(DEVICE)
+        lab.stop_daemons(2)
+        lab.wait_members([1], 60, quorate=False)
+        self.play("device")
+
+
+if __name__ == "__main__":
+    unittest.main()
