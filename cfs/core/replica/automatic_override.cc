@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "cfs/core/replica/invariants.h"
+
 namespace cfs::replication {
 
 namespace {
@@ -27,6 +29,11 @@ bool AutomaticOverride::is_allowed() const {
 }
 
 void AutomaticOverride::step(const CurrentEpoch& epoch) {
+    watch(epoch);
+    check(epoch);
+}
+
+void AutomaticOverride::watch(const CurrentEpoch& epoch) {
     const ReplicaOptions& options = context_->options();
     const bool open = epoch && epoch->is_open();
     ends_at_ = open ? ends_at_ : std::nullopt;
@@ -159,6 +166,62 @@ void AutomaticOverride::watch_proposal(const Epoch& epoch) {
         others_are_late(options.votes_wait)) {
         exchange_->want_next_round();
     }
+}
+
+// ---- invariants ---------------------------------------------------------------------------------
+
+// An override that comes too early, or stays, acknowledges writes that a replica quorum may undo.
+void AutomaticOverride::check(const CurrentEpoch& epoch) {
+    const ReplicaOptions& options = context_->options();
+    const Instant now = context_->now();
+    const bool counts = group_->may_act() && group_->foreign().empty() && group_->follows_quorum();
+    const bool open = counts && epoch && epoch->is_open();
+    const bool overrides = open && exchange_->is_automatic_override(*epoch);
+    const Seen last = seen_;
+    seen_ = {last.worked_at.value_or(now), counts, std::nullopt, waited_, alone_};
+    if (open && !overrides) {
+        const std::uint64_t durable = epoch->turns().durable();
+        seen_.durable = durable;
+        if (durable == epoch->turns().received() || durable > last.durable.value_or(durable)) {
+            seen_.worked_at = now;
+        }
+    }
+    const totem::Duration sum = waited_ + alone_;
+    const bool has_alone = alone_ > totem::Duration{};
+    const bool ends = exchange_->next_round_wanted() || (ends_at_ && now < *ends_at_);
+    broken_ = first_broken({
+        {sum <= now - *seen_.worked_at,
+         "the wait for an override is longer than the time since a replica quorum worked"},
+        {sum <= last.waited + last.alone + 2 * options.repeat,
+         "a pause of this process counts towards an override"},
+        {waited_ <= last.waited || last.counts || (counts && group_->alone_in_ring()),
+         "time without quorum counts towards an override"},
+        {!has_alone || group_->alone_in_ring(), "time alone is kept beside another node"},
+        {!has_alone || counts || sum + kRingsMergeWithin <= options.override_wait,
+         "time alone leaves the rings no time to merge"},
+        {!overrides || ends || !has_replica_quorum(*epoch),
+         "an automatic override goes on, although a replica quorum is back"},
+    });
+}
+
+std::optional<std::string_view> AutomaticOverride::broken_by(const Propose& proposal) const {
+    const Instant now = context_->now();
+    const auto was_synced = [this](NodeId node) {
+        return exchange_->facts().heard.contains(node) || std::ranges::count(known_, node) != 0;
+    };
+    return first_broken({
+        {seen_.counts, "an override is proposed without quorum or the option, or beside a pmxcfs"},
+        {now >= seen_.worked_at.value_or(now) + context_->options().override_wait,
+         "an override is proposed before its time"},
+        {all_agree(), "an override is proposed without the consent of a member"},
+        {std::ranges::all_of(group_->nodes(), was_synced),
+         "an override is proposed beside a silent member that may have gone on"},
+        {storage_->state().tree().summary().inodes > 1, "an override is proposed without files"},
+        {exchange_->election().ahead_with_other_votes().empty(),
+         "an override is proposed, although a member with other votes has newer files"},
+        {proposal.voting == group_->voting().overridden(),
+         "an override is proposed that the members would not take for an automatic one"},
+    });
 }
 
 }  // namespace cfs::replication

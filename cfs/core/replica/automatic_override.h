@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -33,7 +34,23 @@ class AutomaticOverride {
     // Disks as slow as this one would have finished at least `by` ago.
     [[nodiscard]] bool others_are_late(totem::Duration by);
 
+    // Of the last step.
+    [[nodiscard]] std::optional<std::string_view> broken_invariant() const { return broken_; }
+    // Of an automatic override that is about to be proposed.
+    [[nodiscard]] std::optional<std::string_view> broken_by(const Propose& proposal) const;
+
   private:
+    // What the invariants have seen up to the last step. It decides nothing.
+    struct Seen {
+        std::optional<Instant> worked_at;  // a replica quorum's last work, or the first step
+        bool counts = false;               // the replica could act, with the option and no pmxcfs
+        std::optional<std::uint64_t> durable;  // if it could, in an epoch that is no such override
+        totem::Duration waited{};
+        totem::Duration alone{};
+    };
+
+    void watch(const CurrentEpoch& epoch);
+    void check(const CurrentEpoch& epoch);
     [[nodiscard]] bool all_agree() const;
     [[nodiscard]] bool has_replica_quorum(const Epoch& epoch) const;
     [[nodiscard]] totem::Duration take_time_since(std::optional<Instant>& from) const;
@@ -59,6 +76,8 @@ class AutomaticOverride {
     std::optional<Instant> ends_at_;         // of the override, once a replica quorum is back
     bool regular_failed_ = false;
     std::vector<NodeId> known_;  // synced in this replica's last epoch before the override
+    Seen seen_;
+    std::optional<std::string_view> broken_;
 };
 
 }  // namespace cfs::replication

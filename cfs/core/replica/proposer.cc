@@ -147,6 +147,9 @@ void Proposer::propose(const std::vector<NodeId>& silent) {
     proposal.format = exchange_->formats().lowest();
     broken_ =
         election.broken_invariant() ? election.broken_invariant() : election.broken_by(proposal);
+    if (!broken_ && proposal.voting != group_->voting()) {
+        broken_ = override_->broken_by(proposal);
+    }
     context_->send(proposal);
 }
 

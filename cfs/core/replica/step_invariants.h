@@ -34,6 +34,7 @@ class StepInvariants {
         const Callers* callers;
         const Acceptor* acceptor;
         const Ordering* ordering;
+        const AutomaticOverride* automatic;
     };
 
     explicit StepInvariants(const Parts& parts) : parts_(parts) {}
@@ -84,6 +85,7 @@ class StepInvariants {
             }
         }
         note(parts_.exchange->broken_invariant());
+        note(parts_.automatic->broken_invariant());
         note(parts_.proposer->broken_invariant());
         note(parts_.callers->broken_invariant());
         note(first_broken({{storing || status.obstacle != Obstacle::kNone,
