@@ -30,7 +30,8 @@ struct ElectionInvariants : ::testing::Test {
 
 TEST_F(ElectionInvariants, TheHighestPositionMustWinUnlessADiskWasRolledBack) {
     EXPECT_EQ(wrong_with(resolve(reports, given)), "");
-    EXPECT_TRUE(wrong_with({kLonger}).starts_with("the highest position has not won"));
+    EXPECT_EQ(wrong_with({kLonger}),
+              "the highest position has not won, although all epochs were regular");
     EXPECT_EQ(wrong_with({kAbsent}), "the winner has reported no history");
     reports.at(kLonger).lineage.confirmed = 9;
     EXPECT_EQ(wrong_with({kLonger, {longer, later}}), "");
@@ -40,12 +41,14 @@ TEST_F(ElectionInvariants, AnAdministratorMustBeAbleToEndAConflict) {
     given.contradiction = true;
     const Resolution conflict{totem::kNoNode, {longer, later}};
     EXPECT_EQ(wrong_with(conflict), "");
-    EXPECT_TRUE(wrong_with({kLater}).ends_with("has won without a choice"));
+    EXPECT_EQ(wrong_with({kLater}),
+              "one of two states at the same position has won without a choice");
     EXPECT_EQ(wrong_with({totem::kNoNode, {later, later}}), "a member is on two sides");
     given.kept = kLonger;
-    EXPECT_TRUE(wrong_with(conflict).ends_with("has not ended the conflict"));
+    EXPECT_EQ(wrong_with(conflict), "the administrator's choice has not ended the conflict");
     longer.holder = kLater;
-    EXPECT_TRUE(wrong_with({kLater, {longer, later}}).starts_with("a side's files"));
+    EXPECT_EQ(wrong_with({kLater, {longer, later}}),
+              "a side's files are not those of a member of it");
 }
 
 TEST_F(ElectionInvariants, ALineageStaysReadableAndReachesItsOwnWrites) {
@@ -73,11 +76,12 @@ TEST_F(ElectionInvariants, ARegularProposalNeedsANewNumberAndEveryQuorum) {
     const auto wrong = [&] { return election.broken_by(proposal).value_or(""); };
     EXPECT_EQ(wrong(), "");
     proposal.earlier.add(4, {{{kAbsent}}, kAbsent, 1});
-    EXPECT_TRUE(wrong().starts_with("a regular epoch is proposed without a quorum"));
+    EXPECT_EQ(wrong(),
+              "a regular epoch is proposed without a quorum by the present and the earlier votes");
     proposal.voting = given.voting.overridden();
     EXPECT_EQ(wrong(), "an override is proposed as a regular epoch");
     proposal.epoch = 4;
-    EXPECT_TRUE(wrong().starts_with("the proposed epoch does not exceed"));
+    EXPECT_EQ(wrong(), "the proposed epoch does not exceed its parent and the voters' promises");
 }
 
 }  // namespace cfs::replication::election_invariants_test

@@ -172,11 +172,19 @@ TEST(LoweringCheck, EachRowFires) {
         std::string text;
     };
     const std::vector<Row> rows{
-        {{Reason::kOption, 1}, 1, "an option lowers"},
-        {{Reason::kJoin, 1}, 1, "a quorate node adopts"},
-        {{Reason::kAllPresent, 3}, 5, "a listed node is absent"},
-        {{Reason::kSmallerFile, 2}, 5, "below the listed votes"},
-        {{Reason::kReturnedVotes, 2}, 5, "below the listed votes"},
+        {{Reason::kOption, 1},
+         1,
+         "an option lowers the expected votes although it is off, or there is no quorum"},
+        {{Reason::kJoin, 1}, 1, "a quorate node adopts lower expected votes"},
+        {{Reason::kAllPresent, 3},
+         5,
+         "the expected votes are reset while a listed node is absent or has other votes"},
+        {{Reason::kSmallerFile, 2},
+         5,
+         "the expected votes fall below the listed votes without a command"},
+        {{Reason::kReturnedVotes, 2},
+         5,
+         "the expected votes fall below the listed votes without a command"},
     };
     for (const Row& row : rows) {
         Ballot ballot{VotesFile{{1, 1, 1}, row.expected_votes}.of(NodeId{1})};
