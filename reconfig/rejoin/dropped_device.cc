@@ -8,7 +8,9 @@ namespace reconfig::rejoin {
 
 namespace {
 
-bool is_successor(const Standing& theirs, const Standing& own) {
+// A committed file may follow forced ones, so it is also ordered as if it were forced itself.
+bool is_successor(Standing theirs, const Standing& own) {
+    theirs.forced = theirs.forced || theirs.committed;
     const Relation relation = relate(own, theirs);
     return theirs.file.version > own.file.version && !is_forked_from(own, theirs) &&
            (relation == Relation::kLater || relation == Relation::kLaterForced ||

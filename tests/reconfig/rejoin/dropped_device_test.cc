@@ -102,6 +102,17 @@ TEST_F(DroppedDevice, ItTakesACommittedFileButNoDraft) {
     EXPECT_EQ(version(2), 2U);
 }
 
+TEST_F(DroppedDevice, ItTakesACommittedFileThatFollowsAForcedOne) {
+    found({1, 2});
+    survivor_loads({with_device(2, {1, 2, 3})});
+    rejoin::Setup next = file(3, {1, 2, 3});
+    next.committed = true;
+    start(1, next);
+    stale_node_gets_the_vote();
+    heal();
+    EXPECT_EQ(version(2), 3U);
+}
+
 TEST_F(DroppedDevice, ARemovedNodeGivesUpQuorumAlsoWhileTheSurvivorIsAway) {
     found({1, 2});
     survivor_loads({file(2, {1, 2}), file(3, {1})});
