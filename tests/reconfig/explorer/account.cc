@@ -35,7 +35,7 @@ void Account::account_takeover(unsigned node) {
     own.successors = is_keeper(node) && has(state_.starting, node) ? own.successors : 0;
 }
 
-// Nodes with one file share a refusal, and members their past.
+// Members share their past. Other nodes with one file share the refusal of a node that they hear.
 void Account::account_device(unsigned node) {
     Node& own = at(node);
     const bool quorate = quorum(node) != Quorum::kNone;
@@ -43,7 +43,7 @@ void Account::account_device(unsigned node) {
     const Mask rivals = without(heard_by(node), with_file_of(node));
     own.refused |= those(rivals, [&](unsigned other) { return may_refuse(*this, node, other); });
     for (const unsigned peer : each(heard_by(node) & with_file_of(node))) {
-        own.refused |= Mask(at(peer).refused & rivals);
+        own.refused |= has(own.ring, peer) ? at(peer).refused : Mask(at(peer).refused & rivals);
     }
     own.refused = without(own.refused, own.ring);
 }

@@ -31,6 +31,14 @@ bool has_to_yield(const Situation& now, unsigned node, unsigned other) {
            (!may_keep || could_merge(now, node, other));
 }
 
+// Of two rival successors, one may have removed the node. Their own difference needs a command.
+bool hears_its_removal(const Situation& now, unsigned node) {
+    return std::ranges::any_of(each(now.in_reach_of(node)), [&](unsigned other) {
+        return !now.has_draft(other) && !has(now.file(other).listed(), node) &&
+               now.file(other).version > now.file(node).version;
+    });
+}
+
 // The nodes whose rings the move itself may cost their quorum or their file.
 Mask touched_by(const Situation& before, const Move& move) {
     switch (move.kind) {
@@ -130,7 +138,7 @@ const char* wrong_side(const Situation& now) {
             if (stale && quorate) {
                 return "only a stale node has quorum";
             }
-            if (stale && could_merge(now, node, other)) {
+            if (stale && could_merge(now, node, other) && !hears_its_removal(now, node)) {
                 return "a stale node needs a command";
             }
         }
