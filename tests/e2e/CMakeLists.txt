@@ -103,6 +103,7 @@ quorate_lab_test(e2e_unconfirmed ${CMAKE_CURRENT_SOURCE_DIR}/unconfirmed_test.py
 quorate_lab_test(e2e_link_priority ${CMAKE_CURRENT_SOURCE_DIR}/link_priority_test.py)
 quorate_lab_test(e2e_change ${CMAKE_CURRENT_SOURCE_DIR}/change_test.py)
 quorate_lab_test(e2e_staged_change ${CMAKE_CURRENT_SOURCE_DIR}/staged_change_test.py)
+quorate_lab_test(e2e_power_cut ${CMAKE_CURRENT_SOURCE_DIR}/power_cut_test.py)
 quorate_lab_test(e2e_votes ${CMAKE_CURRENT_SOURCE_DIR}/votes_test.py)
 quorate_lab_test(e2e_untidy_votes ${CMAKE_CURRENT_SOURCE_DIR}/untidy_votes_test.py)
 quorate_lab_test(e2e_dropped_device ${CMAKE_CURRENT_SOURCE_DIR}/dropped_device_test.py)

@@ -11,7 +11,6 @@ from changes import killed_at
 from harness import wait_for
 from machines import CONF, KEY, SHARED_CONF
 
-JOURNAL = "/var/lib/pve-cluster/unfinished-join"
 SEPARATE_BY_HAND = """
     pmxcfs -l
     until rm /etc/pve/corosync.conf; do sleep 0.05; done
@@ -264,21 +263,6 @@ class Failures(Membership):
                                           'tee -a /run/answers\n', "755")
         lab.shell(2, "SSH_ASKPASS=/run/tools/answer SSH_ASKPASS_REQUIRE=force pvecm add node1")
         self.assertEqual(lab.run(2, "cat", "/run/answers"), "yes\nmade up\n")
-
-    def test_add_killed_after_each_step(self):
-        lab = self.machines(2)
-        lab.form([1])
-        lab.start_daemons(2, ["cfsd"])
-        lab.wait_writable([2])
-        # Takes minutes. Each step begins by writing a line, and the journal and the files are written too.
-        count = 3
-        while killed_at(lab, 2, "write", count, "add", "node1"):
-            status, out, err = lab.attempt(2, "pvecm", "add", "node1")
-            self.assertTrue(status == 0 or "already in a cluster" in err, "write %d: %s%s" % (count, out, err))
-            self.assert_cluster(lab, [1, 2])
-            lab.shell(2, "! ls %s; ! ls /etc/pve/priv/lock/nodelist; pvecm leave" % JOURNAL)
-            count += 1
-        self.assertGreater(count, 12)
 
     def test_delnode_killed_after_each_step(self):
         lab = self.machines(2)

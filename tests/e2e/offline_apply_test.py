@@ -157,21 +157,6 @@ class Applied(OfflineTest):
         self.assert_runs("5505")
 
     @harness.long_only
-    def test_a_new_name_reaches_only_a_majority_before_a_power_cut(self):
-        lab = self.begin(3, "s/name: lab/name: other/")
-        old = lab.run(3, "cat", CONF)
-        self.interrupt_at("Installing")
-        for node in self.nodes:
-            wait_for("the end of the step", lambda: not lab.runs(node, "pvecm"), 60)
-            lab.stop_daemons(node)
-            lab.write(node, CONF, old if node == 3 else
-                      old.replace("name: lab", "name: other").replace("config_version: 1", "config_version: 2"))
-            lab.start_daemons(node)
-        self.assert_one_cluster([1, 2])
-        lab.pvecm(1, *APPLY)
-        self.assert_runs("name: other")
-
-    @harness.long_only
     def test_a_quorum_device_is_renumbered_and_then_lost(self):
         lab = self.begin(2, spare=1, networks=2)
         changes.install_device_programs(lab)

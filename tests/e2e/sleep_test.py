@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """pvecm sleep and wake on real daemons. booted_sleep_test.py has them under systemd and HA's load."""
 
-import itertools
 import json
 import re
 import shlex
@@ -185,17 +184,6 @@ class Sleeping(sleep_lab.SleepTest):
 
 @harness.long_only
 class Troubles(sleep_lab.SleepTest):
-    def test_a_killed_command_is_repeated(self):
-        lab = self.start(3, token=1000)
-        self.switch_off(3)
-        for command, votes in (["sleep", "-yes"], "4k 1z 1z"), (["wake"], "1 1 1z"):
-            for count in itertools.count(1):
-                if not changes.killed_at(lab, 2, "rename,rmdir,mkdir,utimensat", count, *command):
-                    break
-            self.assertGreater(count, 2)
-            self.assertEqual(self.votes(1), votes)
-        self.assert_one_cluster([1, 2])
-
     def test_a_sleeper_that_is_not_switched_off(self):
         lab = self.start(2, token=1000)
         lab.pvecm(2, "sleep", "-yes")

@@ -1,0 +1,415 @@
+#!/usr/bin/env python3
+"""The power of all machines fails after each step of each pvecm command that changes the cluster.
+
+A command runs once, and the machines boot from each copy of their disks that power_cuts.py has made meanwhile. Nodes
+that differ in corosync.conf are first kept apart, and at most one side may get quorum. Then there must be one
+cluster, by itself or by the advice of `explain`, with every acknowledged file. Last, a repeat must finish the command.
+
+QUORATE_CUTS=3,7 boots only from these cuts. QUORATE_SHOW=1 prints each cut, and what was run after it.
+"""
+
+import dataclasses
+import json
+import os
+import re
+import subprocess
+import time
+import unittest
+from collections.abc import Callable
+
+import changes
+import harness
+import health_lab
+from health_lab import ongoing
+from machines import CONF, KEY, SHARED_CONF
+from power_cuts import WRITTEN, Power, Recorder
+
+OUTSIDER = 4  # the machine of qnetd, or the one that joins
+LAYOUTS = {"lone": [1], "three": [1, 2, 3], "pair": [1, 2]}  # a pair has a quorum device
+PROXMOX = r"s/udpu/knet/; s/token: 1000/token: 3000/; s/votequorum/&\n  files_follow_quorum: yes/"
+APART_SECONDS = 6  # for which sides are watched, once their daemons run
+READING_SECONDS = 4  # for which advice must stand before it is followed
+MOST_REMEDIES = 4
+PATIENCE = 90  # seconds without new advice
+TRUE = re.compile("$|To |Unless it was edited")  # conditions of remedies
+DISCARDS = re.compile(r"pvecm (leave|delnode|expected|conflict (keep|dismiss))|\.db\b")
+
+# These change nothing, or only this machine.
+HARMLESS = {
+    "status", "nodes", "explain", "link status", "qdevice status", "report", "notify on", "notify off", "notify status",
+    "notify test", "health", "metrics", "preflight", "config check", "log", "diff", "show", "backup", "conflict show",
+    "wait-quorum", "keygen", "mtunnel", "apiver", "help"}
+
+
+@dataclasses.dataclass
+class Row:
+    """In the texts, {last} is the last node's id, and {addresses} gives each node its address on a third network."""
+    command: str  # the words after pvecm
+    effect: str  # a script that succeeds on each member once the command has finished
+    prepare: str | Callable = ""  # a script for node1, or a method of the test
+    layouts: tuple[str, ...] = ("three", "pair")
+    node: str = "1"  # runs the command
+    joins: str = ""
+    goes: str = ""  # a node that is no member afterwards
+    dead: bool = False  # that node never boots again
+    done: str = "^$"  # a repeated command may fail with these words if it has nothing left to do
+    again: str = ""  # what the manual says to repeat, if not the same command
+    repeat: bool = True
+    splits: bool = False  # the nodes may stay apart until the command is repeated, which only the manual advises
+    # Layouts whose sides boot apart. The manual exempts nodes that were declared off, and changes of an lms device.
+    apart: tuple[str, ...] = tuple(LAYOUTS)
+    too_early: Callable = lambda disk: False  # by node1's disk: the manual lets node2 of a pair boot only later
+    stays: tuple[str, ...] = ()  # causes of problems that are true afterwards
+
+
+def in_conf(pattern, count=1):
+    return "test $(grep -c '%s' %s) = %s" % (pattern, CONF, count)
+
+
+def edited(script):
+    return "sed '%s' %s >/run/new.conf" % (script, CONF)
+
+
+def without_device(t):
+    if t.layout == "pair":
+        t.lab.pvecm(1, "qdevice", "remove")
+    else:
+        changes.start_arbiter(t.lab, OUTSIDER)
+
+
+def with_device(t):
+    if t.layout == "three":
+        t.add_device()
+
+
+def last_is_off(t):
+    t.lab.shell(1, "mkdir -p /etc/pve/nodes/node%d/lxc; cd $_; echo guest >100.conf" % t.nodes[-1])
+    t.power.cut(t.nodes[-1])
+    t.lab.wait_members(t.nodes[:-1], 90)
+    t.lab.wait_writable([1], 90)
+
+
+def last_and_device_are_off(t):
+    with_device(t)
+    t.power.cut(t.nodes[-1], OUTSIDER)
+    t.lab.wait_members(t.nodes[:-1], 120, quorate=False)
+
+
+def is_uncommitted(disk):
+    """Then the other node might have quorum alone, as quorum.md warns."""
+    committed = disk.get(CONF + ".cfsd-committed")
+    return b"device" not in disk[CONF].content and (not committed or committed.content != disk[CONF].content)
+
+
+def others_are_off(t):
+    t.power.cut(*t.nodes[1:])
+    t.lab.wait_members([1], 90, quorate=False)
+
+
+def no_cluster(t):
+    t.lab.shell(1, "pvecm leave -yes; rm -r /etc/pve/nodes/node1")
+
+
+def split(t):
+    """node3 writes under an override, and so does the rest."""
+    t.lab.lab("partition", "1,2", "3")
+    t.lab.wait_members([3], 90, quorate=False)
+    t.lab.shell(3, "pvecm expected 1 -yes; pvecm wait-quorum; cd /etc/pve; for f in a b c; do echo $f >$f; done")
+    t.lab.shell(1, "pvecm wait-quorum; echo x >/etc/pve/x")
+
+
+def saved_changes(t):
+    split(t)
+    t.lab.lab("heal")
+    t.until("saved changes", 1, lambda: "conflict restore" in t.text(1), 90)
+
+
+def conflict(t):
+    t.lab.shell(1, edited("/files_follow_quorum/s/yes/no/") + "; pvecm config apply /run/new.conf")
+    t.lab.lab("partition", "1", "2", "3")
+    for node in 1, 3:
+        t.lab.wait_members([node], 90, quorate=False)
+        t.lab.shell(node, "pvecm expected 1 -yes; pvecm wait-quorum; hostname >/etc/pve/side")
+    t.lab.lab("heal")
+    t.until("a conflict", 1, lambda: t.lab.files_status(1).get("obstacle") == "conflict", 90)
+
+
+FILES = "mkdir /etc/pve/d; cd /etc/pve/d; for f in a b c; do echo $f >$f; done; "
+FILES_ARE_BACK = "cd /etc/pve/d; test \"$(ls -A | xargs) $(cat a b c | xargs)\" = 'a b c a b c'"
+NO_DEVICE = "test ! -e /etc/corosync/qdevice/net/nssdb; " + in_conf("device", 0)
+LINKS = "-link0 10.99.0.4 -link1 10.99.1.4"
+ROWS = {
+    "create": Row("create new -transport knet -link0 10.99.0.1", "test -d /etc/pve/nodes/node1", no_cluster, ("lone",),
+                  done="already exists"),
+    "add": Row("add node1 -nodeid 4 " + LINKS, "test -d /etc/pve/nodes/node4", layouts=("lone", "three"), node="4",
+               joins="4", done="already in a cluster"),
+    "addnode": Row("addnode node4 -nodeid 4 -force " + LINKS, in_conf("node4"), layouts=("three",),
+                   stays=("silent", "low_redundancy")),
+    "delnode": Row("delnode node{last}", in_conf("node{last}", 0), goes="{last}", done="not a known host"),
+    "delnode_that_is_off": Row("delnode node{last} -purge -yes", "test ! -e /etc/pve/nodes/node{last}", last_is_off,
+                               goes="{last}", dead=True, done="not a known host", apart=()),
+    "leave": Row("leave -yes", in_conf("node{last}", 0), node="{last}", goes="{last}",
+                 done="is this node part of a cluster"),
+    "sleep": Row("sleep node2 -yes", "pvecm explain | grep 'Asleep:.*node2'",
+                 "test {last} = 2 || pvecm sleep node3 -yes"),
+    "wake": Row("wake node2", "test -z \"$(pvecm explain | grep 'Asleep:.*node2')\"",
+                "for node in $(seq {last} -1 2); do pvecm sleep node$node -yes; done"),
+    "expected": Row("expected 1 -yes", "true", others_are_off, ("three",), repeat=False),
+    "qdevice_setup": Row("qdevice setup 10.99.0.4{force}", "pvecm status | grep A,V,", without_device,
+                         again="qdevice setup 10.99.0.4 -force", apart=("pair",)),
+    "qdevice_remove": Row("qdevice remove", NO_DEVICE, with_device, done="No QDevice configured", apart=("pair",)),
+    "qdevice_remove_while_a_node_is_off": Row("qdevice remove -yes", in_conf("device", 0), last_and_device_are_off,
+                                              done="No QDevice configured", apart=(), too_early=is_uncommitted),
+    "config_apply": Row("config apply /run/new.conf", "totemctl cmap -g totem.token | grep 4000",
+                        edited("s/token: .*/token: 4000/")),
+    "config_apply_of_votes": Row("config apply /run/new.conf", in_conf("quorum_votes: 3"),
+                                 edited(r"s/nodeid: 2/&\n    quorum_votes: 3/"), ("three",)),
+    "config_apply_offline_of_a_name": Row("config apply /run/new.conf -offline", in_conf("name: other"),
+                                          edited("s/name: lab/name: other/"), ("three",), splits=True),
+    "config_apply_offline_of_a_transport": Row("config apply /run/new.conf -offline", in_conf("transport: udpu"),
+                                               edited("s/knet/udpu/"), ("pair",), splits=True),
+    "link_add": Row("link add 2 {addresses}", in_conf("ring2_addr", "{last}"), done="exists already"),
+    "link_move": Row("link move 1 {addresses}", in_conf("ring1_addr: 10.99.2", "{last}") + "; " + in_conf(
+        "_addr", "$((2 * {last}))")),
+    "link_priority": Row("link priority 1 20", in_conf("priority: 20")),
+    "link_remove": Row("link remove 0", in_conf("ring0_addr", 0), done="does not exist"),
+    "rotate_key": Row("rotate-key", "test ! -e %s.next; if grep 'test key' %s; then false; fi" % (KEY, KEY)),
+    "revert": Row("revert /etc/pve/d -yes", FILES_ARE_BACK, FILES + "rm -r /etc/pve/d"),
+    "restore": Row("restore /run/pve.db /etc/pve/d -yes", FILES_ARE_BACK,
+                   FILES + "pvecm backup /run/pve.db; rm a; echo other >b; echo new >d"),
+    "updatecerts": Row("updatecerts", "test -d /etc/pve/nodes/node1/lxc", "rm -rf /etc/pve/nodes/node1"),
+    "conflict_keep": Row("conflict keep node1", "grep node1 /etc/pve/side", conflict, ("three",),
+                         stays=("saved_changes",)),
+    "conflict_restore": Row("conflict restore -all", "cd /etc/pve; test \"$(cat a b c x | xargs)\" = 'a b c x'",
+                            saved_changes, ("three",)),
+    "conflict_dismiss": Row("conflict dismiss -yes", "test ! -e /etc/pve/a", saved_changes, ("three",)),
+}
+SAMPLE = {"restore_on_three"}
+
+
+def name_of(command):
+    words = command.split()
+    return " ".join(words[:2] if words[0] in ("link", "qdevice", "config", "conflict", "notify") else words[:1])
+
+
+class Table(unittest.TestCase):
+    def test_each_command_has_a_row_or_is_harmless(self):
+        text = subprocess.run([harness.PVECM, "help"], text=True, capture_output=True, check=True).stdout
+        commands = re.findall(r"(?m)^  (\S+(?: \S+)?)  +\S", text)
+        self.assertCountEqual(commands, [*{name_of(row.command) for row in ROWS.values()}, *HARMLESS])
+
+
+class PowerCuts(health_lab.HealthTest):
+    first_disks = {}  # by layout, since certificates take long to make
+
+    def show_logs(self, cluster):
+        """A failure has those of its own boot."""
+
+    def tell(self, text):
+        self.story.append("%5.1f %s" % (harness.now() - self.booted, text))
+        if os.environ.get("QUORATE_SHOW"):
+            print(self.story[-1], flush=True)
+
+    def add_device(self):
+        changes.start_arbiter(self.lab, OUTSIDER)
+        self.run_on(1, self.fill("pvecm qdevice setup 10.99.0.4{force}"))
+
+    def build(self):
+        count = len(LAYOUTS[self.layout])
+        lab = self.start(count, OUTSIDER - count, 3, PROXMOX, daemons=())
+        changes.install_device_programs(lab)
+        for machine in lab.nodes():  # with room for the history of files
+            lab.run(machine, "mount", "-o", "remount,size=256m", changes.DISK)
+        self.power = Power(lab)
+        self.machines_used = [*self.nodes, OUTSIDER]
+        self.power.load(self.first_disks.get(self.layout) or self.power.disks())
+        self.power.boot(*self.machines_used)
+        lab.wait_writable(self.nodes, 90)
+        if self.layout not in self.first_disks:
+            for node in self.nodes:
+                lab.pvecm(node, "updatecerts")
+            lab.shell(1, "mkdir " + WRITTEN)
+            if self.layout == "pair":
+                self.add_device()
+        self.wait_healthy()
+        self.first_disks.setdefault(self.layout, self.power.disks())
+
+    def fill(self, text):
+        return text.format(last=self.nodes[-1], force=" -force" * (self.layout == "three"),
+                           addresses=" ".join("node%d=10.99.2.%d" % (node, node) for node in self.nodes))
+
+    def run_on(self, node, command, excuse="^$"):
+        status, out, err = self.lab.attempt(node, "bash", "-ec", command, typed="yes\n", timeout=600)
+        self.tell("node%d# %s: exit %d%s" % (node, command, status, "\n" + out + err if status else ""))
+        self.assertTrue(status == 0 or excuse != "^$" and re.search(excuse, err), "%s has failed" % command)
+
+    # ---- what the machines show ----------------------------------------------------------------
+
+    def quorate(self):
+        return [machine for machine in self.machines_used
+                if self.power.read_json(machine, "/etc/pve/.members").get("cluster", {}).get("quorate")]
+
+    def one_cluster(self, least, most):
+        """Whether the nodes with quorum are `least` and some of `most`, write together and have one corosync.conf."""
+        nodes = self.quorate()
+        states = [self.power.read_json(node, "/etc/pve/.status") for node in nodes]
+        texts = {self.power.read(node, path) for node in nodes for path in (CONF, SHARED_CONF)}
+        return least <= set(nodes) <= most and len(texts) == 1 and all(
+            state.get("writable") and state["synced"] == nodes and not state["override"] for state in states)
+
+    def problems(self, node):
+        out = self.lab.attempt(node, "pvecm", "explain", "-json", "-last", "0")[1]
+        return [finding for finding in ongoing(json.loads(out))
+                if finding["cause"] not in health_lab.OF_THE_MACHINE | set(self.row.stays)] if out else []
+
+    def advice(self, machines, tried):
+        """The first steps, as (machine, command), that were not just tried and discard nothing of the cluster."""
+        for machine in machines:
+            for finding in self.problems(machine):
+                remedy = finding["remedy"] or {"steps": [], "condition": ""}
+                steps = tuple((step["node"] or machine, step["command"]) for step in remedy["steps"])
+                words = finding["text"] + finding["advice"]
+                if re.search("(?i)repeat", words) and "pvecm " + name_of(self.command) in words:
+                    steps = ((self.node, "pvecm " + self.command),)
+                elif "'pvecm updatecerts' makes" in words:
+                    steps = ((machine, "pvecm updatecerts"),)
+                elif not TRUE.match(remedy["condition"]) or any(
+                        DISCARDS.search(command) and str(node) != self.fill(self.row.goes) for node, command in steps):
+                    continue
+                if steps and steps not in tried[-1:]:
+                    return steps
+        return ()
+
+    # ---- one boot ------------------------------------------------------------------------------
+
+    def obey(self, what, reached, machines):
+        """Waits until `reached()`, and meanwhile follows the advice on `machines`."""
+        tried, read = [], ()
+        looked = acted = harness.now()
+        while not reached():
+            self.assertLess(harness.now() - acted, PATIENCE, "no advice leads to " + what)
+            time.sleep(min(0.2 + (harness.now() - acted) / 10, 2))
+            if harness.now() - looked < READING_SECONDS:
+                continue
+            earlier, read = read, self.advice(machines, tried)
+            if read and read == earlier:
+                tried.append(read)
+                self.assertLessEqual(len(tried), MOST_REMEDIES)
+                self.advised = True
+                for machine, command in read:
+                    self.run_on(machine, command, ".")  # it may fail, if further advice leads on
+                acted = harness.now()
+            looked = harness.now()
+        self.tell(what)
+
+    def boot_apart(self, sides):
+        self.lab.lab("partition", *(",".join(map(str, side)) for side in sides))
+        self.power.boot(*self.machines_used)
+        for node in sum(sides, []):
+            harness.wait_for("cfsd on node%d" % node, lambda: self.power.read(node, "/etc/pve/.status"), 60)
+        end = harness.now() + APART_SECONDS
+        while harness.now() < end:
+            time.sleep(0.2)
+            quorate = set(self.quorate()) & set(self.quorate())  # twice, since the machines are read in turn
+            self.assertLessEqual(sum(bool(quorate & set(side)) for side in sides), 1, "two sides have quorum")
+        self.tell("apart as %s, %s had quorum" % (sides, sorted(quorate)))
+        self.lab.lab("heal")
+
+    def boot(self, cut):
+        self.lab.lab("heal")
+        self.power.load(cut.disks)
+        self.booted, self.story, self.advised = harness.now(), [], False
+        sides = {}
+        for machine in self.machines_used:
+            if CONF in cut.disks[machine]:
+                sides.setdefault(cut.disks[machine][CONF].content, []).append(machine)
+        if len(sides) > 1 and self.layout in self.row.apart:
+            self.boot_apart(list(sides.values()))
+        elif self.layout == "pair" and self.row.too_early(cut.disks[1]):
+            self.power.boot(1, OUTSIDER)
+            self.until("cfsd", 1, lambda: self.lab.files_status(1).get("obstacle") == "no-quorum")
+            self.run_on(1, "pvecm expected 1 -yes; pvecm " + self.command)
+            self.power.boot(2)
+        else:
+            self.power.boot(*self.machines_used)
+
+    def assert_files(self, nodes, names):
+        for node in nodes:
+            lost = [name for name in names if self.power.read(node, WRITTEN + "/" + name) != name + "\n"]
+            self.assertEqual(lost, [], "acknowledged files that node%d lacks" % node)
+
+    def recover(self, cut):
+        row = self.row
+        before = set(self.nodes)
+        after = before - set(map(int, self.fill(row.goes))) | set(map(int, row.joins))
+        involved = sorted(after if row.dead else before | after)
+        self.boot(cut)
+        if CONF in cut.disks[1] and not row.splits:
+            self.obey("one cluster", lambda: self.one_cluster(before & after, before | after), involved)
+            self.assert_files(before & after, cut.acknowledged)
+        else:
+            self.obey("a mount", lambda: all(map(self.lab.files_status, before)), [])
+        if name_of(self.command) in ("sleep", "wake"):  # until then, a node's boot may still wake it
+            self.obey("the end of the boot", lambda: self.power.have_booted(after), involved)
+        if row.repeat and cut.after != "the end":
+            self.run_on(self.node, "pvecm " + (row.again or self.command), row.done)
+        self.obey("the new cluster", lambda: self.one_cluster(after, after), involved)
+        if cut.after != "the end" or name_of(self.command) != "sleep":  # a boot ends a sleep
+            self.obey("the command's effect", lambda: not any(
+                self.lab.attempt(node, "bash", "-ec", self.fill(row.effect))[0] for node in after), involved)
+        self.obey("no problem", lambda: not any(map(self.problems, after)), sorted(after))
+        self.assert_files(after, cut.acknowledged)
+        self.lab.shell(1, "echo x >/etc/pve/mark")
+        for machine in involved:
+            for program in "totemd", "cfsd":
+                self.assertNotRegex(self.log(machine, program), "(?i)broken invariant: |Malformed frame")
+
+    def log(self, machine, program):
+        return self.power.read(machine, "/var/log/corosync/%s.log" % program)
+
+    def evidence(self):
+        text = "\n".join(self.story)
+        for machine in filter(lambda each: each != OUTSIDER or self.row.joins, self.machines_used):
+            text += "\n==== node%d\n%s%s" % (machine, self.power.read(machine, CONF), self.text(machine))
+            for name in "totemd", "cfsd", "wake":
+                text += "---- %s\n%s" % (name, self.log(machine, name)[-3000:])
+        return text
+
+    def play(self, row, layout):
+        began = self.booted = harness.now()
+        self.row, self.layout, self.story = row, layout, []
+        self.build()
+        self.command, self.node = self.fill(row.command), int(self.fill(row.node))
+        if callable(row.prepare):
+            row.prepare(self)
+        else:
+            self.lab.shell(1, self.fill(row.prepare))
+        if row.dead:
+            self.machines_used.remove(int(self.fill(row.goes)))
+        cuts = Recorder(self.power, 1).record(self.node, "pvecm " + self.command)
+        chosen = os.environ.get("QUORATE_CUTS")
+        advised = 0
+        for number, cut in enumerate(cuts, 1):
+            if chosen and str(number) not in chosen.split(","):
+                continue
+            with self.subTest("cut %d of %d, after %s" % (number, len(cuts), cut.after)):
+                self.tell("cut %d of %d, after %s" % (number, len(cuts), cut.after))
+                try:
+                    self.recover(cut)
+                except AssertionError as error:
+                    print("FAILED: %s\n%s" % (error, self.evidence()), flush=True)
+                    raise error from None
+                advised += self.advised
+        harness.record("power_cut", self.id().split(".test_")[1],
+                       "%d cuts, %d needed advice, %d s" % (len(cuts), advised, harness.now() - began))
+
+
+for title, each in ROWS.items():
+    for kind in each.layouts:
+        def test(self, row=each, layout=kind):
+            self.play(row, layout)
+        name = "%s_on_%s" % (title, kind)
+        setattr(PowerCuts, "test_" + name, test if name in SAMPLE else harness.long_only(test))
+
+if __name__ == "__main__":
+    unittest.main()
