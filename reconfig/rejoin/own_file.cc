@@ -256,10 +256,11 @@ void OwnFile::stop_ignoring(Instant now, const Peers& peers) {
             continue;
         }
         const Standing& theirs = *peer.standing;
+        const auto is_theirs = [&theirs](NodeId id) { return theirs.has_member(id); };
         if (rests_on_dropped_device(own_, theirs, peer.listing != Listing::kListed) &&
             std::ranges::any_of(theirs.members, is_new) &&
             std::ranges::none_of(theirs.members, is_outlasted)) {
-            std::erase_if(origin_.ignored, [&theirs](NodeId id) { return theirs.has_member(id); });
+            std::erase_if(origin_.ignored, is_theirs);
             update_standing();
         }
     }

@@ -57,12 +57,12 @@ Texts literals_in_call(std::string_view code) {
 // The texts of the tables, and those that are recorded without one. The names of the recorded state
 // are single words.
 Texts invariants_in(std::string_view code) {
+    const auto is_sentence = [](const auto& text) { return text.find(' ') < text.size(); };
     Texts texts;
     for (const std::string_view call : {"first_broken(", "broken_.record("}) {
         for (auto at = code.find(call); at != std::string::npos; at = code.find(call, at + 1)) {
             std::ranges::copy_if(literals_in_call(code.substr(at + call.size())),
-                                 std::back_inserter(texts),
-                                 [](const auto& text) { return text.find(' ') < text.size(); });
+                                 std::back_inserter(texts), is_sentence);
         }
     }
     return texts;
@@ -74,10 +74,10 @@ Texts invariants_of_the_daemons() {
     for (const char* folder : {"cfs", "health", "reconfig", "totem", "totemd", "votequorum"}) {
         for (const auto& file : std::filesystem::recursive_directory_iterator(folder)) {
             const std::string path = file.path().string();
-            if ((path.ends_with(".cc") || path.ends_with(".h")) &&
-                !path.starts_with("totem/core/")) {
-                std::ranges::copy(invariants_in(content_of(path)), std::back_inserter(texts));
-            }
+            const bool counts =
+                (path.ends_with(".cc") || path.ends_with(".h")) && !path.starts_with("totem/core/");
+            std::ranges::copy(counts ? invariants_in(content_of(path)) : Texts{},
+                              std::back_inserter(texts));
         }
     }
     return texts;

@@ -33,7 +33,8 @@ Settings settings_of_three() {
 
 // Two nodes of three have a ring. This one has got a grant, and has given one.
 struct Granted {
-    Granted() {
+    Granted() { exchange_reports(); }
+    void exchange_reports() {
         leases.on_ring(kNow, kRing, std::array{kSelf, kPeer}, out);
         received = {.sent_at = 500,
                     .requested = 3s,
@@ -147,7 +148,8 @@ TEST(Leases, TheQuorumThatTheyCarry) {
 
 // A ring has served without a peer in quarantine.
 struct Relieved {
-    Relieved() {
+    Relieved() { end_quarantine(); }
+    void end_quarantine() {
         before.on_contact(kNow, kNow, timing);
         before.state_ = Steadiness::State::kQuarantined;
         before.blamed_at_ = kNow;

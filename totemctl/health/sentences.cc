@@ -414,14 +414,17 @@ Lines Sentences::what_to_do(const ::health::Finding& finding) const {
     if (std::string text = advice(finding); !text.empty()) {
         lines.push_back(std::move(text));
     }
+    const auto warn = [&](const ::health::Step& step) {
+        if (step.command == "pvecm leave") {
+            lines.push_back("Leaving discards the membership of " + place(step) +
+                            ". Its /etc/pve becomes a separate copy, whose changes never reach "
+                            "the cluster.");
+        }
+    };
     const auto add = [&](const std::string& when, const std::vector<::health::Step>& steps) {
         std::string start = when.empty() ? "To mend it, run on " : when + ", run on ";
         for (const ::health::Step& step : steps) {
-            if (step.command == "pvecm leave") {
-                lines.push_back("Leaving discards the membership of " + place(step) +
-                                ". Its /etc/pve becomes a separate copy, whose changes never reach "
-                                "the cluster.");
-            }
+            warn(step);
             lines.push_back(std::exchange(start, "Then run on ") + place(step) + ": " +
                             printable_path(step.command));
         }

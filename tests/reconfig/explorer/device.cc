@@ -117,33 +117,43 @@ bool may_yield(const Situation& now, unsigned node, unsigned other) {
            (now.cores().descends(theirs, own) || is_twin_of(now.cores(), own, theirs));
 }
 
-bool is_twin_of(const Cores& cores, FileNo file, FileNo other) {
-    const File& own = cores.file(file);
-    return !cores.descends(other, file) &&
-           (cores.descends(other, own.parent) ? own.by_device
-                                              : is_twin_of(cores, own.parent, other));
+bool is_twin_of(const Cores& cores, FileNo one, FileNo rival) {
+    const File& own = cores.file(one);
+    return !cores.descends(rival, one) &&
+           (cores.descends(rival, own.parent) ? own.by_device
+                                              : is_twin_of(cores, own.parent, rival));
 }
 
-const char* wrong_side(const Situation& now) {
-    for (const unsigned node : each(now.running())) {
-        for (const unsigned other : each(without(now.in_reach_of(node), now.at(node).ring))) {
-            const bool stale = has_to_yield(now, node, other);
-            const bool quorate = now.quorum(node) != Quorum::kNone;
-            const bool alike = now.at(node).file == now.at(other).file;
-            if ((stale || alike) && quorate && now.quorum(other) != Quorum::kNone) {
-                return outlasted_of(now, node, now.at(other).ring) == 0
-                           ? "two rings keep quorum on a sound network"
-                           : "two rings keep quorum after a cut";
-            }
-            if (stale && quorate) {
-                return "only a stale node has quorum";
-            }
-            if (stale && could_merge(now, node, other) && !hears_its_removal(now, node)) {
-                return "a stale node needs a command";
-            }
-        }
+namespace {
+
+const char* wrong_between(const Situation& now, unsigned node, unsigned other) {
+    const bool stale = has_to_yield(now, node, other);
+    const bool quorate = now.quorum(node) != Quorum::kNone;
+    const bool alike = now.at(node).file == now.at(other).file;
+    if ((stale || alike) && quorate && now.quorum(other) != Quorum::kNone) {
+        return outlasted_of(now, node, now.at(other).ring) == 0
+                   ? "two rings keep quorum on a sound network"
+                   : "two rings keep quorum after a cut";
+    }
+    if (stale && quorate) {
+        return "only a stale node has quorum";
+    }
+    if (stale && could_merge(now, node, other) && !hears_its_removal(now, node)) {
+        return "a stale node needs a command";
     }
     return nullptr;
+}
+
+}  // namespace
+
+const char* wrong_side(const Situation& now) {
+    const char* wrong = nullptr;
+    for (const unsigned node : each(now.running())) {
+        for (const unsigned other : each(without(now.in_reach_of(node), now.at(node).ring))) {
+            wrong = wrong != nullptr ? wrong : wrong_between(now, node, other);
+        }
+    }
+    return wrong;
 }
 
 const char* harm_to_working_ring(const Situation& before, const Move& move, const Situation& now,

@@ -20,7 +20,7 @@ namespace reconfig::rejoin::explorer {
 
 // Whether `file` goes back to one that the device's vote has confirmed, and that `other` lacks.
 // Both sides then have confirmed files, so neither can tell that the other has missed an edit.
-[[nodiscard]] bool is_twin_of(const Cores& cores, FileNo file, FileNo other);
+[[nodiscard]] bool is_twin_of(const Cores& cores, FileNo one, FileNo rival);
 
 // These return the property that is broken once the nodes have come to rest; null if none.
 [[nodiscard]] const char* wrong_side(const Situation& now);
