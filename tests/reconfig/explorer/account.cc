@@ -35,6 +35,17 @@ void Account::account_takeover(unsigned node) {
     own.successors = is_keeper(node) && has(state_.starting, node) ? own.successors : 0;
 }
 
+void Account::account_rivals(unsigned node) {
+    for (const unsigned member : each(at(node).ring)) {
+        FileNo common = at(node).file;
+        while (!cores_->descends(at(member).file, common)) {
+            common = cores_->file(common).parent;
+        }
+        state_.branch =
+            common != at(node).file && common != at(member).file ? common : state_.branch;
+    }
+}
+
 // Members share their past. Other nodes with one file share the refusal of a node that they hear.
 void Account::account_device(unsigned node) {
     Node& own = at(node);
@@ -72,6 +83,7 @@ void Account::account(unsigned node) {
     own.ignored = without(own.ignored, own.ring);
     account_takeover(node);
     if (site().device != Device::kNone) {
+        account_rivals(node);
         account_device(node);
     }
     // A member that has joined other nodes with its file has left the service. Without cfsd, a

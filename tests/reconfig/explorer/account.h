@@ -26,6 +26,7 @@ class Account : public Situation {
     void expect_safe(bool holds, const char* otherwise);
     void account_restore(unsigned node);
     void account_takeover(unsigned node);
+    void account_rivals(unsigned node);
     void account_device(unsigned node);
     void account(unsigned node);
     void check_service();

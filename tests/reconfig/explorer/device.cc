@@ -26,7 +26,11 @@ bool has_to_yield(const Situation& now, unsigned node, unsigned other) {
     const Mask side = now.at(other).ring & now.file(node).listed();
     const bool may_keep =
         outlasted_of(now, node, side) != 0 || without(side, now.at(node).refused) == 0;
-    return needs_device(now, node) && !now.has_draft(other) &&
+    // A ring that has united two rival files stands for both. One of them may lack this node's
+    // edit.
+    const FileNo branch = now.state().branch;
+    const bool rival = branch != 0 && !now.cores().descends(branch, now.at(node).file);
+    return needs_device(now, node) && !now.has_draft(other) && !rival &&
            now.cores().has_dropped_device(now.at(other).file, now.at(node).file) &&
            (!may_keep || could_merge(now, node, other));
 }

@@ -59,9 +59,10 @@ struct State {
     // After a restore, a side has changed an old file, or has quorum by it without a keeper.
     // Or a new disk has lost the mark of a forced file. Only the commands are judged then.
     bool diverged = false;
-    // These two are wide to avoid padding.
-    std::uint16_t without_device = 0;  // these cannot reach it
-    std::uint16_t voted_for = 0;       // by the device
+    Mask without_device = 0;  // these cannot reach it
+    Mask voted_for = 0;       // by the device
+    // Only set with a device: the last common file of two rival ones that have met in a ring.
+    FileNo branch = 0;
 
     friend bool operator==(const State&, const State&) = default;
 };
