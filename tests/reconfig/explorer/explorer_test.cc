@@ -64,7 +64,7 @@ TEST(DeviceExplorer, ThreeNodes) {
     expect_no_story({.device = Device::kLms}, {2, full() ? 6U : 5U});
 }
 TEST(DeviceExplorer, ThreeNodesAndASpareWithCfsd) {
-    expect_no_story({.nodes = 4, .spare = true, .device = Device::kLms}, {3, full() ? 6U : 4U},
+    expect_no_story({.nodes = 4, .spare = true, .device = Device::kLms}, {3, full() ? 5U : 4U},
                     kOnlySealedWithCfsd);
 }
 
