@@ -11,7 +11,7 @@
 #include "pvecm/change/running_config.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
-#include "reconfig/change/forecast.h"
+#include "reconfig/change/device_removal.h"
 #include "totem/config/quorum_check.h"
 #include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
@@ -260,16 +260,6 @@ std::string set_up_device(Context& context, const Values& values) {
     return error;
 }
 
-// Whether the missing nodes must be off: those online would need an override, or have no quorum
-// now, or would leave the device to nodes that have a quorum with it.
-bool removal_may_split(const reconfig::change::Layout& from, const reconfig::change::Layout& to,
-                       const reconfig::change::Observation& seen) {
-    const std::uint64_t missing = from.node_votes() - from.votes_of(seen.online(from.ids()));
-    return !seen.quorate || !has_quorum(to, seen) ||
-           totem::Votes{missing + from.device_votes, from.expected()}.is_majority(
-               totem::Tie::kLoses);
-}
-
 std::string confirm_others_are_off(Context& context, const Values& values,
                                    const std::string& offline) {
     if (values.flag("yes") ||
@@ -295,8 +285,6 @@ std::string on_others_first(NodeSessions& sessions, const Message& request) {
     return {};
 }
 
-// If no override outweighs a device that does not vote, /etc/pve cannot be written. So the members
-// first remove the device from their own files.
 std::string drop_device_on_hosts(Context& context, NodeSessions& sessions,
                                  const ConfigChange& draft, const WrittenConfig& file) {
     if (std::string error = on_others_first(sessions, {{"step", "unlist"}, {"data", file.text}});
@@ -367,17 +355,17 @@ std::string unlist_device(Context& context, const Values& values, ReachedNodes& 
         return error;
     }
     const auto layout = layout_of(context, target->text);
-    const auto before = layout_of(context, draft.text());
-    // Until the reload, an interrupted run's quorum is still the device's.
-    const bool lowered =
-        options.request.written && seen->quorate && seen->lowered_to != 0 &&
-        not_running({seen->self}, draft.config().totem.config_version, *seen).empty();
-    if (!nodes.offline.empty() && removal_may_split(before, layout, *seen) && !lowered) {
+    const auto removal =
+        reconfig::change::plan_device_removal({.from = layout_of(context, draft.text()),
+                                               .version = draft.config().totem.config_version,
+                                               .to = layout,
+                                               .written = options.request.written},
+                                              *seen);
+    if (!nodes.offline.empty() && removal.needs_others_off) {
         error = confirm_others_are_off(context, values, nodes.offline);
         options.request.off = reconfig::change::without(layout.ids(), seen->online(layout.ids()));
     }
-    if (error.empty() && !options.request.written && !seen->quorate && !seen->device_voting &&
-        !can_override(before, *seen, totem::kNoNode)) {
+    if (error.empty() && removal.starts_on_hosts) {
         error = drop_device_on_hosts(context, nodes.online, draft, *target);
     }
     if (!error.empty()) {

@@ -1,0 +1,31 @@
+#include "reconfig/change/device_removal.h"
+
+#include "reconfig/change/forecast.h"
+
+namespace reconfig::change {
+
+namespace {
+
+// Those online would need an override, or have no quorum now, or would leave the device to nodes
+// that have a quorum with it.
+bool removal_may_split(const Layout& from, const Layout& to, const Observation& seen) {
+    const std::uint64_t missing = from.node_votes() - from.votes_of(seen.online(from.ids()));
+    return !seen.quorate || !has_quorum(to, seen) ||
+           totem::Votes{missing + from.device_votes, from.expected()}.is_majority(
+               totem::Tie::kLoses);
+}
+
+}  // namespace
+
+DeviceRemoval plan_device_removal(const Request& request, const Observation& seen) {
+    // Until the reload, an interrupted run's quorum is still the device's.
+    const bool lowered = request.written && seen.quorate && seen.lowered_to != 0 &&
+                         not_running({seen.self}, request.version, seen).empty();
+    const bool all_online = seen.online(request.from.ids()) == request.from.ids();
+    return {.needs_others_off =
+                !all_online && !lowered && removal_may_split(request.from, request.to, seen),
+            .starts_on_hosts = !request.written && !seen.quorate && !seen.device_voting &&
+                               !can_override(request.from, seen, kNoNode)};
+}
+
+}  // namespace reconfig::change

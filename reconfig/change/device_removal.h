@@ -1,0 +1,19 @@
+// What `pvecm qdevice remove` must do before its Change can begin.
+#pragma once
+
+#include "reconfig/change/change.h"
+
+namespace reconfig::change {
+
+struct DeviceRemoval {
+    // Any missing node must be off, or both sides could have quorum.
+    bool needs_others_off = false;
+    // No override outweighs a device that does not vote, so /etc/pve cannot be written. The
+    // members first remove the device from their own files.
+    bool starts_on_hosts = false;
+};
+
+// `request.to` is `request.from` without the device.
+[[nodiscard]] DeviceRemoval plan_device_removal(const Request& request, const Observation& seen);
+
+}  // namespace reconfig::change
