@@ -39,7 +39,7 @@ quorate_shell(sim_model
     model/options.cc model/override_faults.cc model/partitions.cc model/quarantine_faults.cc model/quorum_faults.cc model/quorum_rules.cc
     model/schedule.cc model/config_faults.cc model/promise.cc model/single_faults.cc model/sleep_faults.cc model/slow_line.cc model/knet_options.cc
     trace/checker.cc trace/coverage.cc trace/file_ledger.cc trace/lost_backlogs.cc trace/frame_rules.cc trace/ledger.cc trace/recorder.cc
-    trace/recorder_files.cc trace/trace_line.cc model/timers.cc model/migration.cc model/aimed_faults.cc
+    trace/recorder_files.cc trace/trace_line.cc model/timers.cc model/migration.cc model/aimed_faults.cc model/untidy_faults.cc
     DEPENDS cfs_backlog cfs_core cfs_status totem_config totem_core totem_knet totem_link totem_group totem_client votequorum_core)
 sim_hide(sim_model ${machine_folders} checkers ${runner_folders})
 
@@ -68,6 +68,7 @@ quorate_shell(sim_checkers
     checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
     checkers/virtual_synchrony.cc checkers/config_convergence.cc
     checkers/lease.cc checkers/config_reloads.cc checkers/config_installs.cc checkers/booting_keepers.cc
+    checkers/known_votes.cc checkers/dropped_device.cc
     ${property_rows_source}
     DEPENDS sim_model sim_oracle)
 sim_hide(sim_checkers ${machine_folders} ${runner_folders})

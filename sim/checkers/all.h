@@ -8,6 +8,7 @@
 #include "sim/checkers/config_installs.h"
 #include "sim/checkers/config_reloads.h"
 #include "sim/checkers/configurations.h"
+#include "sim/checkers/dropped_device.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/expected_votes.h"
 #include "sim/checkers/file_conflicts.h"
@@ -62,6 +63,9 @@ inline void add_config_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<ConfigConvergence>(options);
     recorder.add_checker<ConfigReloads>(options);
     recorder.add_checker<ConfigInstalls>(recorder.files(), options.nodes);
+    if (options.quorum.device_votes != 0) {
+        recorder.add_checker<DroppedDevice>(options);
+    }
     if (options.files.on) {
         recorder.add_checker<BootingKeepers>(options.nodes);
     }

@@ -71,6 +71,18 @@ void ConfigConvergence::on_confirmed(const QuorumInput& event) {
     if (event.value >= rival_ && rival_writers_ == 0 && commands_ == 0 &&
         std::ranges::all_of(nodes_, has_it)) {
         rival_ = 0;
+        rivals_.clear();
+    }
+}
+
+// The files that the command has written excuse nothing once it has ended.
+void ConfigConvergence::on_device_removed(const QuorumInput& event) {
+    rival_ = 0;
+    rival_writers_ = 0;
+    for (auto& [version, writers] : rivals_) {
+        writers &= version > event.value ? ~mask_of(event.where.node) : writers;
+        rival_ = writers != 0 ? version : rival_;
+        rival_writers_ |= writers;
     }
 }
 
@@ -99,6 +111,9 @@ void ConfigConvergence::on(const QuorumInput& event) {
     } else if (event.kind == Kind::kRivalEdit) {
         rival_ = std::max(rival_, event.value);
         rival_writers_ |= mask_of(event.where.node);
+        rivals_[event.value] |= mask_of(event.where.node);
+    } else if (event.kind == Kind::kDeviceRemoved) {
+        on_device_removed(event);
     } else if (event.kind == Kind::kConfirmed) {
         on_confirmed(event);
     } else if (event.kind == Kind::kRecordLost) {

@@ -53,6 +53,7 @@ class ConfigConvergence : public Checker {
     [[nodiscard]] const char* excuse() const;
     [[nodiscard]] bool runs_unconfirmed() const;
     void on_confirmed(const QuorumInput& event);
+    void on_device_removed(const QuorumInput& event);
     void on_remedy(const QuorumInput& event);
 
     std::vector<Node> nodes_;
@@ -69,8 +70,9 @@ class ConfigConvergence : public Checker {
     std::uint32_t rival_ = 0;
     // Its writers that have not confirmed it. Their files may differ from others only in options.
     NodeMask rival_writers_ = 0;
-    bool repairs_draft_ = false;             // a command has been run beside an unconfirmed file
-    std::map<File, NodeMask> confirmed_by_;  // never by no node
+    std::map<std::uint32_t, NodeMask> rivals_;  // the writers of each such version
+    bool repairs_draft_ = false;                // a command has been run beside an unconfirmed file
+    std::map<File, NodeMask> confirmed_by_;     // never by no node
     bool healed_ = false;
     Instant last_cause_{};
     std::uint32_t commands_ = 0;

@@ -65,6 +65,8 @@ void ConfigReloads::on(const QuorumInput& event) {
         Ring& ring = rings_[nodes_[event.where.node].view.node_ring];
         ring.orderly = false;
         ring.commanded = true;
+    } else if (event.kind == QuorumInput::Kind::kOwnVotes) {
+        nodes_[event.where.node].set_votes = true;
     }
 }
 
@@ -133,20 +135,24 @@ void ConfigReloads::check_old_votes(const QuorumView& view, const Ring& ring) {
 // A file's votes outlast it until the messages of the next reload have been delivered.
 void ConfigReloads::check_one_file(const QuorumView& view, const Ring& ring) {
     std::uint32_t oldest = nodes_[view.where.node].former_version;
+    bool commanded = ring.commanded;
     for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
         if ((view.members & mask_of(node)) != 0) {
             oldest = std::min(oldest, nodes_[node].former_version);
+            commanded =
+                commanded || nodes_[node].set_votes || nodes_[node].file.expected_in_cmap != 0;
         }
     }
     const auto gives_quorum = [&](const auto& entry) {
         const ClusterConfig& file = entry.second;
         const std::uint32_t votes = file.votes_of(view.members) + file.device_votes;
         const bool half = breaks_ties(options_, file) || either_of_two(options_, file);
-        return file.version >= oldest && votes + (half ? 1 : 0) > file.total() / 2;
+        const std::uint32_t expected = std::min(file.total(), expected_by_file(options_, file));
+        return file.version >= oldest && votes + (half ? 1 : 0) > expected / 2;
     };
     const bool lowered =
         view.expected < nodes_[view.where.node].file.total() && overridden_.any_of(view.members);
-    if (applies("K7", lowered || ring.commanded ? "an override" : nullptr) &&
+    if (applies("K7", lowered || commanded ? "an override" : nullptr) &&
         std::ranges::none_of(files_, gives_quorum)) {
         violate(view.where, "K7",
                 "quorate with " + members_text(view.members) + ", expecting " +

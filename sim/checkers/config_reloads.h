@@ -29,6 +29,7 @@ class ConfigReloads : public Checker {
         ClusterConfig file;
         std::uint32_t former_version = 0;  // of the last file with other votes, in this life
         QuorumView view;
+        bool set_votes = false;    // at run time, in this life
         bool leaves_ring = false;  // it is in a transitional configuration
     };
     struct Ring {

@@ -19,7 +19,7 @@ class ConfiguredVotes {
         : configs_(options.nodes, first_config(options)),
           most_(options.votes),
           least_(options.votes),
-          highest_total_(first_config(options).total()),
+          highest_total_(std::max(first_config(options).total(), options.quorum.expected_votes)),
           two_node_(options.two_node),
           tie_breaker_(options.quorum.tie_breaker.on()) {}
 
@@ -32,10 +32,22 @@ class ConfiguredVotes {
         const NodeMask self = mask_of(event.where.node);
         restored_ = event.restored ? restored_ | self : restored_ & ~self;
         edited_ = edited_ || event.config.version > 1;
-        highest_total_ = std::max(highest_total_, event.config.total());
+        highest_total_ =
+            std::max({highest_total_, event.config.total(), event.config.expected_in_cmap});
         for (std::uint32_t node = 0; node < configs_.size(); ++node) {
             most_.give(node, std::max(most_.of(node), event.config.votes.of(node)));
             least_.give(node, std::min(least_.of(node), event.config.votes.of(node)));
+        }
+    }
+
+    void on(const QuorumInput& event) {
+        if (event.kind == QuorumInput::Kind::kOwnVotes) {
+            const std::uint32_t node = event.where.node;
+            most_.give(node, std::max(most_.of(node), event.value));
+            least_.give(node, std::min(least_.of(node), event.value));
+            highest_total_ =
+                std::max(highest_total_, at_most(node, of(node).listed) + of(node).device_votes);
+            edited_ = set_at_run_time_ = true;
         }
     }
 
@@ -49,6 +61,7 @@ class ConfiguredVotes {
     }
     [[nodiscard]] std::uint32_t highest_total() const noexcept { return highest_total_; }
     [[nodiscard]] bool edited() const noexcept { return edited_; }
+    [[nodiscard]] bool set_at_run_time() const noexcept { return set_at_run_time_; }
     // Whether the node needs less than a majority of the votes in its own file or in `other`'s.
     [[nodiscard]] bool lowered(const QuorumView& view, std::uint32_t other) const {
         const std::uint32_t total = std::max(of(view.where.node).total(), of(other).total());
@@ -104,6 +117,7 @@ class ConfiguredVotes {
     bool two_node_;
     bool tie_breaker_;
     bool edited_ = false;
+    bool set_at_run_time_ = false;
     NodeMask restored_ = 0;                // they run a file from an image
     std::set<std::uint32_t> large_edits_;  // the versions that moved more than one vote
 };

@@ -5,6 +5,12 @@
 
 namespace sim {
 
+std::uint32_t ExpectedVotes::by_file(const ClusterConfig& file) const {
+    return options_.quorum.downscale_to != 0
+               ? file.total()
+               : std::min(file.total(), expected_by_file(options_, file));
+}
+
 void ExpectedVotes::on(const Started& event) {
     nodes_[event.where.node] = {};
     leaving_ &= ~mask_of(event.where.node);
@@ -13,11 +19,12 @@ void ExpectedVotes::on(const Started& event) {
 void ExpectedVotes::on(const ConfigLoaded& event) {
     votes_.on(event);
     if (const auto ring = rings_.find(nodes_[event.where.node]); ring != rings_.end()) {
-        ring->second.least = std::min(ring->second.least, event.config.total());
+        ring->second.least = std::min(ring->second.least, by_file(event.config));
     }
 }
 
 void ExpectedVotes::on(const QuorumInput& event) {
+    votes_.on(event);
     leaving_ |= event.kind == QuorumInput::Kind::kLeave ? mask_of(event.where.node) : 0;
     const auto found = rings_.find(nodes_[event.where.node]);
     if (found == rings_.end()) {
@@ -39,7 +46,7 @@ std::uint32_t ExpectedVotes::least(const Ring& ring, const Where& where) const {
         votes = std::min(votes, staying);
     }
     if (ring.leavers != 0) {
-        votes = std::min(votes, std::max(staying, quorum_.downscale_to));
+        votes = std::min(votes, std::max(staying, options_.quorum.downscale_to));
     }
     return votes;
 }
@@ -48,11 +55,11 @@ ExpectedVotes::Ring& ExpectedVotes::enter(const QuorumView& event) {
     Ring& ring = rings_[event.node_ring];
     ring.members = event.members;
     ring.leavers |= leaving_ & event.members;
-    if (quorum_.last_man_standing.count() != 0 && !ring.window_may_end) {
+    if (options_.quorum.last_man_standing.count() != 0 && !ring.window_may_end) {
         // Clocks may be a tenth fast.
-        ring.window_may_end = event.where.at + quorum_.last_man_standing * 9 / 10;
+        ring.window_may_end = event.where.at + options_.quorum.last_man_standing * 9 / 10;
     }
-    ring.least = std::min(ring.least, votes_.of(event.where.node).total());
+    ring.least = std::min(ring.least, by_file(votes_.of(event.where.node)));
     const auto before = rings_.find(nodes_[event.where.node]);
     if (event.keeps_votes() && before != rings_.end()) {
         ring.least =
@@ -75,7 +82,7 @@ void ExpectedVotes::on(const QuorumView& event) {
     const std::uint32_t present =
         event.synchronising ? 0 : votes_.at_least(node, event.members & ~ring.leavers);
     if (event.expected < std::max(present, least(ring, event.where))) {
-        const char* const option = quorum_.downscale_to != 0 ? "Q13" : "Q9";
+        const char* const option = options_.quorum.downscale_to != 0 ? "Q13" : "Q9";
         violate(event.where, ring.window_may_end ? "Q11" : option,
                 "expects " + std::to_string(event.expected) + " votes of " +
                     std::to_string(votes_.of(node).total()) + " in a ring of " +

@@ -20,7 +20,7 @@ class ExpectedVotes : public Checker {
   public:
     ExpectedVotes(Findings& findings, const Options& options)
         : Checker("expected-votes", findings),
-          quorum_(options.quorum),
+          options_(options),
           votes_(options),
           nodes_(options.nodes) {}
 
@@ -40,9 +40,11 @@ class ExpectedVotes : public Checker {
 
     // The fewest votes that `node` may expect in the ring at this time.
     [[nodiscard]] std::uint32_t least(const Ring& ring, const Where& where) const;
+    // What a node expects when it starts with that file, or less.
+    [[nodiscard]] std::uint32_t by_file(const ClusterConfig& file) const;
     Ring& enter(const QuorumView& event);
 
-    QuorumOptions quorum_;
+    Options options_;
     ConfiguredVotes votes_;
     std::vector<RingId> nodes_;  // the ring of each
     std::map<RingId, Ring> rings_;

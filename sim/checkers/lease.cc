@@ -11,6 +11,7 @@ Lease::Lease(Findings& findings, const Options& options)
     : Checker("lease", findings),
       options_(options),
       votes_(options),
+      known_(options),
       overridden_(options.nodes),
       totemds_(options.networks.link_layer),
       needs_fencing_(needs_fencing(options, first_config(options))),
@@ -30,10 +31,13 @@ void Lease::on(const Started& event) {
 
 void Lease::on(const ConfigLoaded& event) {
     votes_.on(event);
+    known_.on(event);
     needs_fencing_ = needs_fencing_ || needs_fencing(options_, event.config);
 }
 
 void Lease::on(const QuorumInput& event) {
+    votes_.on(event);
+    known_.on(event);
     overridden_.on(event);
     Node& node = nodes_[event.where.node];
     if (event.kind == QuorumInput::Kind::kDeviceVote && event.value == 1) {
@@ -46,6 +50,9 @@ void Lease::on(const QuorumInput& event) {
 const char* Lease::cause_of_two_sides(const QuorumView& view, std::uint32_t other) const {
     if (votes_.allow_two_sides(view.where.node, other)) {
         return "files with other votes";
+    }
+    if (known_.falls_short(view.where.node)) {
+        return "votes that a node does not know of";
     }
     if (!votes_.lowered(view, other)) {
         // The tie-breaker lets a half keep the quorum that an override gave it. Of an odd number of
@@ -131,6 +138,7 @@ bool Lease::has_ended(const QuorumView& ring) const {
 
 void Lease::on(const QuorumView& event) {
     overridden_.on(event, votes_.of(event.where.node).listed);
+    known_.on(event);
     Node& self = nodes_[event.where.node];
     // An older ring may gain quorum by new votes, once the newer one has ended its own.
     for (auto& by : self.left_out_by) {

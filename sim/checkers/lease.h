@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sim/checkers/configured_votes.h"
+#include "sim/checkers/known_votes.h"
 #include "sim/checkers/overridden.h"
 #include "sim/trace/checker.h"
 
@@ -22,6 +23,7 @@ class Lease : public Checker {
     void on(const Started& event) override;
     void on(const Failed& event) override { nodes_[event.where.node].view = {}; }
     void on(const FilesFailed& event) override { nodes_[event.where.node].writable_until = {}; }
+    void on(const FaultChanged& event) override { known_.on(event); }
     void on(const ConfigLoaded& event) override;
     void on(const QuorumInput& event) override;
     void on(const QuorumView& event) override;
@@ -63,6 +65,7 @@ class Lease : public Checker {
 
     Options options_;
     ConfiguredVotes votes_;
+    KnownVotes known_;
     Overridden overridden_;
     NodeMask totemds_;    // the other nodes run corosync, or did so last
     bool needs_fencing_;  // under some version of the file

@@ -78,7 +78,8 @@ bool is_clean_silence(const Fault& fault) {
 bool keeps_settings(const Fault& fault) {
     return !fault.is<fault::Expect, fault::AddNode, fault::RemoveNode, fault::SetVotes,
                      fault::EditByHand, fault::Sleep, fault::Restore, fault::SetToken,
-                     fault::Foreign, fault::ChangeKey, fault::SetDevice>();
+                     fault::Foreign, fault::ChangeKey, fault::SetDevice, fault::CmapExpected,
+                     fault::QuorumtoolVotes>();
 }
 
 bool is_return_behind_line(const Fault& fault) {
@@ -95,7 +96,8 @@ bool has_sound_hosts(const Options& options) {
 }
 
 bool has_fixed_votes(const QuorumOptions& quorum) {
-    return quorum.last_man_standing.count() == 0 && quorum.downscale_to == 0;
+    return quorum.last_man_standing.count() == 0 && quorum.downscale_to == 0 &&
+           quorum.expected_votes == 0;
 }
 
 }  // namespace

@@ -14,6 +14,7 @@ void Quorum::on(const Started& event) {
 
 void Quorum::on(const QuorumInput& event) {
     const NodeMask self = mask_of(event.where.node);
+    votes_.on(event);
     if (event.kind == QuorumInput::Kind::kCancelWait) {
         cancelled_ |= nodes_[event.where.node].members;
         cancelled_in_.insert(nodes_[event.where.node].node_ring);
@@ -128,7 +129,9 @@ void Quorum::on(const Settled& event) {
 void Quorum::check_settled(const Settled& event, std::uint32_t node) {
     const QuorumView& view = nodes_[node];
     const ClusterConfig& config = votes_.of(node);
-    const std::uint32_t votes = config.votes_of(event.members);
+    const bool exact = !votes_.set_at_run_time();
+    const std::uint32_t votes =
+        exact ? config.votes_of(event.members) : votes_.at_least(node, event.members);
     // No node may want more votes than there ever were, or than an administrator made it track.
     const std::uint32_t expected = std::min(std::max(view.expected, view.highest_expected),
                                             std::max(votes_.highest_total(), tracked_));
@@ -140,7 +143,8 @@ void Quorum::check_settled(const Settled& event, std::uint32_t node) {
         must = must || ((event.members & mask_of(other)) != 0 && nodes_[other].quorate &&
                         share(other, votes, nodes_[other].expected) == Share::kEnough);
     }
-    const bool may = share(node, votes, view.expected) != Share::kTooFew;
+    const std::uint32_t most = exact ? votes : votes_.at_most(node, event.members);
+    const bool may = share(node, most, view.expected) != Share::kTooFew;
     if (applies("Q1") && (view.quorate ? !may : must)) {
         violate(event.where, "Q1",
                 "node " + std::to_string(node + 1) + (view.quorate ? " is" : " is not") +

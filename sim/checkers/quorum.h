@@ -5,7 +5,8 @@
 // With wait_for_all a node waits from its start, and again whenever it has lost quorum. It may gain
 // quorum only in a ring with all votes, in one with a quorate member, or after a cancellation.
 //
-// A view is judged by the votes that its node expects; ExpectedVotes checks that number.
+// A view is judged by the votes that its node expects; ExpectedVotes checks that number, and
+// TwoSides judges the view without it.
 #pragma once
 
 #include <set>

@@ -36,6 +36,7 @@ class StaleQuorum : public Checker {
         votes_.on(event);
         look(event.where.at);
     }
+    void on(const QuorumInput& event) override { votes_.on(event); }
     void on(const Failed& event) override { come_or_go(event.where); }
     void on(const Paused& event) override { begin_anew(nodes_[event.where.node], event.where.at); }
     void on(const StateChanged& event) override {

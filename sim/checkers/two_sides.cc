@@ -1,5 +1,7 @@
 #include "sim/checkers/two_sides.h"
 
+#include <string>
+
 namespace sim {
 
 void TwoSides::on(const Started& event) {
@@ -10,6 +12,7 @@ void TwoSides::on(const Started& event) {
 
 void TwoSides::on(const ConfigLoaded& event) {
     votes_.on(event);
+    known_.on(event);
     returned_.on(event);
     needs_fencing_ = needs_fencing_ || needs_fencing(options_, event.config);
 }
@@ -17,6 +20,8 @@ void TwoSides::on(const ConfigLoaded& event) {
 void TwoSides::on(const QuorumInput& event) {
     using Kind = QuorumInput::Kind;
     const std::uint32_t node = event.where.node;
+    votes_.on(event);
+    known_.on(event);
     overridden_.on(event);
     if (event.kind == Kind::kVoteExpired) {
         vote_expired_ |= mask_of(node);
@@ -52,7 +57,24 @@ const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
     if ((vote_expired_ & (mask_of(node) | mask_of(other))) != 0) {
         return "a pause beyond the arbiter's timeout";
     }
+    if (known_.falls_short(node) || known_.falls_short(other)) {
+        return "votes that a node does not know of";
+    }
     return votes_.allow_two_sides(node, other) ? "files with other votes" : nullptr;
+}
+
+void TwoSides::check_known_votes(const QuorumView& view) {
+    const std::uint32_t node = view.where.node;
+    const ClusterConfig& file = votes_.of(node);
+    const std::uint32_t known = known_.least(node);
+    const std::uint32_t votes = votes_.at_most(node, view.members) + file.device_votes;
+    const bool half_suffices =
+        breaks_ties(options_, file) || (either_of_two(options_, file) && known <= 2);
+    if (applies("Q2") && votes < known / 2 + (half_suffices ? 0 : 1)) {
+        violate(view.where, "Q2",
+                "quorate with " + members_text(view.members) + ", although it has known of " +
+                    std::to_string(known) + " votes, and no command has lowered them");
+    }
 }
 
 void TwoSides::on(const QuorumView& event) {
@@ -60,6 +82,10 @@ void TwoSides::on(const QuorumView& event) {
     nodes_[node] = event;
     returned_.on(event);
     overridden_.on(event, votes_.of(node).listed);
+    known_.on(event);
+    if (event.quorate && !event.synchronising && known_.in_use()) {
+        check_known_votes(event);
+    }
     if (!event.quorate || !counts(node)) {
         return;
     }

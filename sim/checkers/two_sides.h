@@ -1,15 +1,20 @@
+// Q2: where a file or a command has set other votes than the listed ones, a quorate ring has a
+// majority of all that its nodes know of, whatever they expect.
+//
 // Q15: two rings are never quorate at once, unless docs/admin/quorum.md says that the
 // options need fencing.
 //
 // A ring counts while all its members are still in it; StaleQuorum judges one that some have left.
 // Exempt are nodes whose votes are lowered by such an option or by an administrator's
 // command, a ring whose file differs by an edit under an override, and a node that was
-// paused for so long that the arbiter gave its vote away. Only the options exempt ReturnedNodes.
+// paused for so long that the arbiter gave its vote away. So is a node that does not know of all
+// votes. Only the options exempt ReturnedNodes.
 #pragma once
 
 #include <vector>
 
 #include "sim/checkers/configured_votes.h"
+#include "sim/checkers/known_votes.h"
 #include "sim/checkers/overridden.h"
 #include "sim/checkers/returned_nodes.h"
 #include "sim/trace/checker.h"
@@ -22,6 +27,7 @@ class TwoSides : public Checker {
         : Checker("two-sides", findings),
           options_(options),
           votes_(options),
+          known_(options),
           overridden_(options.nodes),
           returned_(options.nodes),
           needs_fencing_(needs_fencing(options, first_config(options))),
@@ -33,12 +39,16 @@ class TwoSides : public Checker {
         nodes_[event.where.node] = {};
         returned_.on(event);
     }
-    void on(const FaultChanged& event) override { returned_.on(event); }
+    void on(const FaultChanged& event) override {
+        known_.on(event);
+        returned_.on(event);
+    }
     void on(const ConfigLoaded& event) override;
     void on(const QuorumInput& event) override;
     void on(const QuorumView& event) override;
 
   private:
+    void check_known_votes(const QuorumView& view);
     // It is in a synchronised ring that no member has left.
     [[nodiscard]] bool counts(std::uint32_t node) const;
     // Why both may be quorate in different rings, or null.
@@ -46,6 +56,7 @@ class TwoSides : public Checker {
 
     Options options_;
     ConfiguredVotes votes_;
+    KnownVotes known_;
     Overridden overridden_;
     ReturnedNodes returned_;
     bool needs_fencing_;             // under some version of the file

@@ -5,6 +5,7 @@
 
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
+#include "sim/trace/promise_record.h"
 
 namespace sim {
 
@@ -38,7 +39,7 @@ void Administrator::begin(Instant now, const Fault& fault, std::uint32_t node_in
     if (fault.is<fault::Leave>()) {
         begin_stop(now, node_index);
     } else if (fault.is<fault::Reload>()) {
-        node(node_index).command(now, HostCommand::kReload);
+        node(node_index).command(now, HostCommand::kReloadByHand);
     } else if (fault.is<fault::CancelWait>()) {
         node(node_index).command(now, HostCommand::kCancelWait);
     } else if (fault.is<fault::AddNode, fault::RemoveNode, fault::SetVotes>()) {
@@ -186,6 +187,7 @@ bool Administrator::try_edit(Instant now, const Edit& edit) {
     }
     if (next.node_votes() == 0 ||
         (!edit.fault.is<fault::SetVotes>() && next.listed == config_.listed)) {
+        world_.recorder.tell_checkers(CommandRefused{{now, edit.node, 0}, &edit.fault});
         return true;
     }
     if (edit.fault.is<fault::RemoveNode>()) {
@@ -204,6 +206,7 @@ bool Administrator::try_edit(Instant now, const Edit& edit) {
 }
 
 void Administrator::give_up(Instant now, const Edit& edit) {
+    world_.recorder.tell_checkers(CommandRefused{{now, edit.node, 0}, &edit.fault});
     if (edit.fault.is<fault::RemoveNode>() && (config_.listed & mask_of(edit.node)) != 0) {
         node(edit.node).switch_on(now);
     }

@@ -5,11 +5,13 @@
 #include <variant>
 
 #include "cfs/core/config/config_file.h"
+#include "reconfig/change/device_removal.h"
 #include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/node/config_text.h"
 #include "sim/trace/config_record.h"
+#include "sim/trace/promise_record.h"
 
 namespace sim {
 
@@ -45,6 +47,9 @@ change::Layout layout_of(const Options& options, const ClusterConfig& config) {
     change::Layout layout{.device_votes = config.device_votes,
                           .two_node = either_of_two(options, config),
                           .tie_break = id_of(tie_break_node(options, config))};
+    if (options.quorum.expected_votes != 0) {
+        layout.expected_votes = expected_by_file(options, config);
+    }
     for (std::uint32_t node = 0; node < options.nodes; ++node) {
         if ((config.listed & mask_of(node)) != 0) {
             layout.nodes[id_of(node)] = {config.votes.of(node),
@@ -60,42 +65,62 @@ change::Layout layout_of(const Options& options, const ClusterConfig& config) {
 
 void ConfigEditor::begin(Instant now, const Fault& fault, std::uint32_t index) {
     if (const auto* edit = fault.as<fault::EditByHand>()) {
-        edit_by_hand(now, *edit, index);
+        if (!edit_by_hand(now, *edit, index)) {
+            world_.recorder.tell_checkers(CommandRefused{{now, index, 0}, &fault});
+        }
     } else if (fault.is<fault::AddNode, fault::RemoveNode, fault::SetVotes, fault::EditOptions,
                         fault::SetDevice>()) {
         edits_.push_back({fault, index, now + fault.lasts});
     }
 }
 
-void ConfigEditor::give_up() {
-    edits_.clear();
+void ConfigEditor::end_first_edit(Instant now) {
+    if (const Edit& edit = edits_.front(); !edit.played) {
+        world_.recorder.tell_checkers(CommandRefused{{now, edit.node, 0}, &edit.fault});
+    }
+    edits_.pop_front();
     run_.reset();
+}
+
+void ConfigEditor::give_up(Instant now) {
+    while (!edits_.empty()) {
+        end_first_edit(now);
+    }
 }
 
 void ConfigEditor::on_tick(Instant now) {
     if (edits_.empty()) {
         return;
     }
-    const Edit& edit = edits_.front();
+    Edit& edit = edits_.front();
     if (run_ && (!node(run_->on).alive() || node(run_->on).life() != run_->life)) {
         run_.reset();  // the same command runs again, on any node
     }
     if (now > edit.give_up_at || (run_ ? proceed(now, edit, *run_) : start(now, edit))) {
-        edits_.pop_front();
-        run_.reset();
+        end_first_edit(now);
     }
 }
 
-bool ConfigEditor::can_write(std::uint32_t index) const {
-    const SimNode& found = node(index);
-    if (found.stack() == nullptr || found.paused() || found.stack()->stack().synchronising() ||
-        !found.stack()->votes().ballot().quorate()) {
-        return false;
+NodeMask ConfigEditor::running() const {
+    NodeMask nodes = 0;
+    for (std::uint32_t index = 0; index < nodes_->size(); ++index) {
+        nodes |= node(index).alive() ? mask_of(index) : 0;
     }
+    return nodes;
+}
+
+bool ConfigEditor::answers(std::uint32_t index) const {
+    const SimNode& found = node(index);
     const CfsProgram* const files = found.files();
-    return files == nullptr || (files->replica() != nullptr &&
-                                files->replica()->status().obstacle == cfs::Obstacle::kNone &&
-                                !files->config()->text().empty());
+    return found.stack() != nullptr && !found.paused() && found.configuration() &&
+           !found.stack()->stack().synchronising() &&
+           (files == nullptr || (files->replica() != nullptr && !files->config()->text().empty()));
+}
+
+bool ConfigEditor::can_write(std::uint32_t index) const {
+    const CfsProgram* const files = node(index).files();
+    return answers(index) && node(index).stack()->votes().ballot().quorate() &&
+           (files == nullptr || files->replica()->status().obstacle == cfs::Obstacle::kNone);
 }
 
 bool ConfigEditor::overridden(std::uint32_t index) const {
@@ -179,34 +204,41 @@ bool ConfigEditor::has_any_host(std::uint32_t version) const {
     });
 }
 
-void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config) {
+bool ConfigEditor::lacks_majority(std::uint32_t index, const ClusterConfig& shared,
+                                  const ClusterConfig& config) const {
+    const Options& options = world_.options;
+    const SimNode& writer = node(index);
+    // The writer may not have noticed a cut or a crash yet, and then makes the edit after it.
+    const NodeMask reached =
+        components_of(world_.wire.network().graph(), shared.listed)[index] & running();
+    const NodeMask members = writer.configuration() ? writer.configuration()->members : 0;
+    const std::uint32_t votes = shared.votes_of(members & reached);
+    // The device may vote for the other half next, which then knows nothing of this edit. It can
+    // still join if it has the same votes, and has made no edit. There, a sleeper does not wake.
+    const bool beside_device =
+        shared.device_votes != 0 &&
+        (has_any_host(config.version) || (!draws_sleep(options) && !config.same_votes(shared)));
+    const bool by_half =
+        (beside_device || either_of_two(options, shared)) && 2 * votes == shared.node_votes();
+    // The removed half of two nodes wins the tie, if it starts before this file is loaded.
+    const bool without_decider = config.listed == mask_of(index) && breaks_ties(options, shared) &&
+                                 tie_break_node(options, shared) != index;
+    const bool by_low_number =
+        expected_by_file(options, writer.stack()->config()) < shared.total() &&
+        2 * votes <= shared.node_votes();
+    return by_half || without_decider || by_low_number;
+}
+
+void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config, Route route) {
     SimNode& writer = node(index);
     const ClusterConfig shared = config_in(shared_text(index), world_.options);
     const ClusterConfig own = config_in(writer.config_host()->on_disk(), world_.options);
     const ClusterConfig edited = config;
     config.version = std::max(shared.version, own.version) + 1;
-    // After a restore, or beside a device, another side may have a file of that version already.
-    const bool both_sides = has_any_host(config.version);
-    const bool from_image = both_sides && writer.config_host()->was_restored();
+    const bool from_image = has_any_host(config.version) && writer.config_host()->was_restored();
     config.rival = config.rival || from_image || (overridden(index) && !config.same_votes(shared));
-    // The device may vote for the other half next, which then knows nothing of this edit. There, a
-    // sleeper does not wake.
-    const bool beside_device =
-        (both_sides || !draws_sleep(world_.options)) && shared.device_votes != 0;
-    // The writer may not have noticed a cut or a crash yet, and then makes the edit after it.
-    NodeMask reached = components_of(world_.wire.network().graph(), shared.listed)[index];
-    for (std::uint32_t other = 0; other < nodes_->size(); ++other) {
-        reached &= node(other).alive() ? reached : ~mask_of(other);
-    }
-    const bool by_half =
-        (beside_device || either_of_two(world_.options, shared)) && writer.configuration() &&
-        2 * shared.votes.of_all(writer.configuration()->members & reached & shared.listed) ==
-            shared.node_votes();
-    // The removed half of two nodes wins the tie, if it starts before this file is loaded.
-    const bool without_decider = config.listed == mask_of(index) &&
-                                 breaks_ties(world_.options, shared) &&
-                                 tie_break_node(world_.options, shared) != index;
-    if (overridden(index) || by_half || from_image || without_decider) {
+    if (overridden(index) || from_image || route == Route::kToHosts ||
+        lacks_majority(index, shared, config)) {
         world_.recorder.publish(QuorumInput{
             {now, index, writer.life()}, QuorumInput::Kind::kRivalEdit, config.version});
     }
@@ -221,7 +253,7 @@ void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config
                                  std::to_string(config.version) + " on node " +
                                  std::to_string(index + 1) + ": nodes " +
                                  members_text(config.listed));
-    if (writer.files() != nullptr) {
+    if (writer.files() != nullptr && route == Route::kUsual) {
         writer.files()->config()->write(text);
         writer.client(kCfsd).poke(now);
         return;
@@ -244,9 +276,9 @@ void ConfigEditor::apply_host_file(Instant now, std::uint32_t index) {
 }
 
 // Without an override it would need the checks of a planned edit.
-void ConfigEditor::edit_by_hand(Instant now, const fault::EditByHand& edit, std::uint32_t index) {
+bool ConfigEditor::edit_by_hand(Instant now, const fault::EditByHand& edit, std::uint32_t index) {
     if (!can_write(index) || !overridden(index)) {
-        return;
+        return false;
     }
     ClusterConfig config = config_in(shared_text(index), world_.options);
     edit_nodes(edit, index, config);
@@ -254,14 +286,61 @@ void ConfigEditor::edit_by_hand(Instant now, const fault::EditByHand& edit, std:
     if (config.node_votes() != 0) {
         write(now, index, config);
     }
+    return config.node_votes() != 0;
 }
 
-bool ConfigEditor::start(Instant now, const Edit& edit) {
+// As pvecm/commands/qdevice.cc. Unless the fault says yes, the administrator answers truly.
+bool ConfigEditor::start_removal(Instant now, Edit& edit, std::uint32_t on) {
+    ClusterConfig from = config_in(shared_text(on), world_.options);
+    ClusterConfig to = from;
+    const auto& command = std::get<fault::SetDevice>(edit.fault.kind);
+    edit_device(command, world_.options, to);
+    const change::Observation seen = observe(on);
+    if ((from.listed & mask_of(on)) == 0 || (from.asleep != 0 && seen.device_voting)) {
+        return true;
+    }
+    change::Request request{.from = layout_of(world_.options, from),
+                            .version = from.version,
+                            .to = layout_of(world_.options, to),
+                            .written = from.device_removed};
+    const change::DeviceRemoval plan = plan_device_removal(request, seen);
+    const NodeMask missing = from.listed & ~node(on).configuration()->members;
+    const NodeMask off = plan.needs_others_off ? missing : 0;
+    if ((off & running()) != 0 && !command.yes) {
+        return false;
+    }
+    if (off != 0) {
+        request.off = change::without(request.to.ids(), seen.online(request.to.ids()));
+    }
+    const bool survives =
+        off != 0 && (off & running()) == 0 && !request.written && !has_any_host(from.version + 1);
+    const std::uint32_t survived = survives ? from.version : 0;
+    if (plan.starts_on_hosts) {
+        write(now, on, to, Route::kToHosts);
+        edit.played = true;
+        from = to;
+        request.from = request.to;
+        request.version = to.version;
+    }
+    run_.emplace(Run{change::Change(std::move(request)), on, node(on).life(), from, to});
+    run_->off = off;
+    run_->awaits_hosts = plan.starts_on_hosts;
+    run_->survived = survived;
+    return false;
+}
+
+bool ConfigEditor::start(Instant now, Edit& edit) {
+    const auto* const device = edit.fault.as<fault::SetDevice>();
+    const bool drops_device =
+        device != nullptr && device->device == fault::SetDevice::Device::kAbsent;
     const std::uint32_t count = world_.options.nodes;
     const bool removes = edit.fault.is<fault::RemoveNode>();
     const NodeMask target = mask_of(edit.node);
     for (std::uint32_t step = 0; step < count; ++step) {
         const std::uint32_t on = (edit.node + step) % count;
+        if (drops_device && answers(on)) {
+            return start_removal(now, edit, on);
+        }
         if (!can_write(on) || (removes && on == edit.node)) {
             continue;
         }
@@ -271,9 +350,9 @@ bool ConfigEditor::start(Instant now, const Edit& edit) {
             .from = layout_of(world_.options, from), .version = from.version, .to = {}};
         if (const auto* set = edit.fault.as<fault::SetVotes>()) {
             to.votes.give(edit.node, set->votes);
-        } else if (const auto* device = edit.fault.as<fault::SetDevice>()) {
+        } else if (device != nullptr) {
             edit_device(*device, world_.options, to);
-            request.concerns_all = !to.device_removed;
+            request.concerns_all = true;
         } else if (removes) {
             to.listed &= ~target;
             request.off = {id_of(edit.node)};
@@ -303,13 +382,14 @@ void ConfigEditor::judge(Instant now, Run& run, const change::Action& action) co
         return;
     }
     PlanTruth now_true = truth(run.on, run.origin, run.target);
+    now_true.off = run.off;
     now_true.was_overridden = run.overridden = run.overridden || now_true.overridden;
     if (const char* const wrong = wrong_decision(action, now_true)) {
         world_.recorder.report({"planner", "K5", wrong, {now, run.on, run.life}});
     }
 }
 
-bool ConfigEditor::proceed(Instant now, const Edit& edit, Run& run) {
+bool ConfigEditor::proceed(Instant now, Edit& edit, Run& run) {
     SimNode& on = node(run.on);
     if (on.paused() || (on.files() != nullptr && on.files()->config()->writing())) {
         return false;
@@ -321,11 +401,20 @@ bool ConfigEditor::proceed(Instant now, const Edit& edit, Run& run) {
         }
         run.change.written(run.target.version);
     }
-    const change::Action action = run.change.next(observe(run.on));
+    const change::Observation seen = observe(run.on);
+    // A member's late reload would end the override that may follow.
+    if (run.awaits_hosts) {
+        const change::Layout layout = layout_of(world_.options, run.target);
+        run.awaits_hosts =
+            !not_running(layout.ids(), run.target.version, seen).empty() ||
+            on.stack()->highest_expected() > std::max(layout.expected(), layout.node_votes());
+        return false;
+    }
+    const change::Action action = run.change.next(seen);
     judge(now, run, action);
     if (std::holds_alternative<change::Write>(action)) {
         write(now, run.on, run.target);
-        run.writing = true;
+        run.writing = edit.played = true;
     } else if (const auto* expect = std::get_if<change::SetExpected>(&action)) {
         on.expect_votes(now, expect->votes);
     } else if (const auto* refusal = std::get_if<change::Refuse>(&action)) {
@@ -335,6 +424,9 @@ bool ConfigEditor::proceed(Instant now, const Edit& edit, Run& run) {
     } else if (std::holds_alternative<change::Done>(action)) {
         if (edit.fault.is<fault::AddNode>()) {
             switch_on(now, edit.node, on.config_host()->core()->setup().text);
+        } else if (run.survived != 0 && (run.off & running()) == 0) {
+            world_.recorder.publish(QuorumInput{
+                {now, run.on, run.life}, QuorumInput::Kind::kDeviceRemoved, run.survived});
         }
         return true;
     }

@@ -30,7 +30,7 @@ class ConfigEditor {
     void begin(Instant now, const Fault& fault, std::uint32_t index);
     void on_tick(Instant now);
     // Interrupts the edit that is under way, and drops the others.
-    void give_up();
+    void give_up(Instant now);
 
     // `pvecm config apply` with the host's own file. Nothing happens unless the node can write.
     void apply_host_file(Instant now, std::uint32_t index);
@@ -46,7 +46,9 @@ class ConfigEditor {
     [[nodiscard]] PlanTruth truth(std::uint32_t index, const ClusterConfig& from,
                                   const ClusterConfig& to) const;
     // Gives `config` the next version.
-    void write(Instant now, std::uint32_t index, ClusterConfig& config);
+    enum class Route : std::uint8_t { kUsual, kToHosts };
+    void write(Instant now, std::uint32_t index, ClusterConfig& config,
+               Route route = Route::kUsual);
     // Nodes that are in no cluster.
     [[nodiscard]] NodeMask outside() const noexcept { return outside_; }
 
@@ -55,6 +57,7 @@ class ConfigEditor {
         Fault fault;
         std::uint32_t node = 0;
         Instant give_up_at{};
+        bool played = false;  // it has written a file
     };
     struct Run {
         reconfig::change::Change change;
@@ -64,17 +67,31 @@ class ConfigEditor {
         ClusterConfig target;
         bool writing = false;
         bool overridden = false;  // at any of its steps
+        // Of a removal of the device:
+        NodeMask off = 0;            // by the administrator's word
+        bool awaits_hosts = false;   // they have yet to load their new files
+        std::uint32_t survived = 0;  // the latest version, if all missing nodes are really off
     };
 
     [[nodiscard]] SimNode& node(std::uint32_t index) const { return *(*nodes_)[index]; }
     [[nodiscard]] bool overridden(std::uint32_t index) const;
     // Whether any host has synced a file with at least that version.
     [[nodiscard]] bool has_any_host(std::uint32_t version) const;
-    void edit_by_hand(Instant now, const fault::EditByHand& edit, std::uint32_t index);
+    [[nodiscard]] NodeMask running() const;
+    // It runs, and shows its ring and the cluster's file.
+    [[nodiscard]] bool answers(std::uint32_t index) const;
+    // Whether the file that the node is about to write may get a rival that it knows nothing of.
+    [[nodiscard]] bool lacks_majority(std::uint32_t index, const ClusterConfig& shared,
+                                      const ClusterConfig& config) const;
+    // False if it has written nothing.
+    [[nodiscard]] bool edit_by_hand(Instant now, const fault::EditByHand& edit,
+                                    std::uint32_t index);
+    void end_first_edit(Instant now);
     void judge(Instant now, Run& run, const reconfig::change::Action& action) const;
-    // Both return true when the edit is over.
-    [[nodiscard]] bool start(Instant now, const Edit& edit);
-    [[nodiscard]] bool proceed(Instant now, const Edit& edit, Run& run);
+    // These return true when the edit is over.
+    [[nodiscard]] bool start(Instant now, Edit& edit);
+    [[nodiscard]] bool start_removal(Instant now, Edit& edit, std::uint32_t on);
+    [[nodiscard]] bool proceed(Instant now, Edit& edit, Run& run);
 
     Surroundings world_;
     const SimNodes* nodes_;

@@ -81,7 +81,18 @@ struct FaultInjector::NodeEffects {
         node.set_clock_back(static_cast<std::uint32_t>(back.by / std::chrono::milliseconds{1}));
     }
     void begin(const fault::ForceGather& /*command*/) const { node.force_gather(now); }
-    void begin(const fault::Expect& expect) const { node.expect_votes(now, expect.votes); }
+    void note_result(bool accepted) const {
+        if (!accepted) {
+            injector.world_.recorder.tell_checkers(CommandRefused{{now, index, 0}, &whole});
+        }
+    }
+    void begin(const fault::Expect& set) const { note_result(node.expect_votes(now, set.votes)); }
+    void begin(const fault::CmapExpected& set) const {
+        note_result(node.set_expected_in_cmap(now, set.votes));
+    }
+    void begin(const fault::QuorumtoolVotes& set) const {
+        note_result(node.set_own_votes(now, set.votes));
+    }
     void begin(const fault::Burst& burst) const { node.submit(now, burst.messages); }
     void begin(const fault::LargeMessage& large) const { node.submit_large(now, large.bytes); }
 
@@ -202,7 +213,8 @@ FaultInjector::FaultInjector(const Surroundings& world, const SimNodes& nodes, S
       editor_(world, nodes),
       sleepers_(world, nodes, editor_),
       repair_(world, nodes, editor_, sleepers_),
-      device_(world, nodes) {
+      device_(world, nodes),
+      link_moves_(world, nodes) {
     if (runs_config_) {
         plan_config_tick({});
     }
@@ -219,6 +231,7 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
     world_.wire.network().begin(fault);
     device_.begin(fault);
     sleepers_.begin(now, fault);
+    link_moves_.begin(now, fault);
     if (fault.is<fault::ChangeKey>()) {
         ++key_changes_;
         hand_out_key(fault.nodes());
@@ -269,10 +282,17 @@ void FaultInjector::heal(Instant now, NodeMask core) {
         administrator_.heal(now);
     }
     device_.heal();
+    link_moves_.heal(now);
     hand_out_key(all_nodes(world_.options.nodes));
     world_.wire.network().heal(core);
     watch_graph();
     follow_networks();
+}
+
+Schedule FaultInjector::sprung(Instant now) {
+    Schedule faults = sleepers_.sprung();
+    link_moves_.add_due_steps(now, faults);
+    return faults;
 }
 
 void FaultInjector::on_tick(const Event& event) {

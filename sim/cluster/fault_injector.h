@@ -10,6 +10,7 @@
 #include "sim/cluster/administrator.h"
 #include "sim/cluster/config_repair.h"
 #include "sim/cluster/images.h"
+#include "sim/cluster/link_move.h"
 #include "sim/cluster/quorum_device.h"
 #include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
@@ -32,8 +33,9 @@ class FaultInjector {
     // kAdministrator, kEditor or kDevice.
     void on_tick(const Event& event);
 
-    // After each event of the world: faults that interrupt a step of sleeping or waking.
-    [[nodiscard]] Schedule sprung() { return sleepers_.sprung(); }
+    // After each event of the world: faults that interrupt a step of sleeping or waking, and those
+    // that a link's move consists of.
+    [[nodiscard]] Schedule sprung(Instant now);
 
     // The nodes of the latest corosync.conf.
     [[nodiscard]] NodeMask listed() const {
@@ -66,6 +68,7 @@ class FaultInjector {
     Sleepers sleepers_;
     ConfigRepair repair_;
     QuorumDevice device_;
+    LinkMoves link_moves_;
     Images images_;
     std::uint32_t key_changes_ = 0;
     Instant now_{};

@@ -1,9 +1,13 @@
 #include "sim/cluster/link_move.h"
 
+#include <algorithm>
 #include <string>
+#include <utility>
+#include <variant>
 #include <vector>
 
-#include "reconfig/change/change.h"
+#include "sim/cluster/config_editor.h"
+#include "sim/trace/promise_record.h"
 #include "totem/core/check.h"
 
 namespace sim {
@@ -11,22 +15,21 @@ namespace sim {
 namespace {
 
 constexpr totem::LinkId kMovedLink{0};
+// Three steps, each with a period in which only the early nodes have reloaded.
+constexpr std::uint32_t kMovePeriods = 7;
 
-// The files of the move, from the old one to the new one.
-std::vector<reconfig::change::Layout> plan_link_move(std::uint32_t nodes) {
-    reconfig::change::Request request;
-    request.tested_link = kMovedLink;
-    for (std::uint32_t node = 0; node < nodes; ++node) {
-        const std::string host = std::to_string(node + 1);
-        request.from.nodes[id_of(node)].addresses[kMovedLink] = "10.0.0." + host;
-        request.to.nodes[id_of(node)].addresses[kMovedLink] = "10.0.1." + host;
+reconfig::change::Request move_request(const Options& options, const ClusterConfig& config) {
+    reconfig::change::Request request{
+        .from = layout_of(options, config), .version = 1, .tested_link = kMovedLink};
+    request.to = request.from;
+    for (auto& [id, node] : request.to.nodes) {
+        node.addresses[kMovedLink] += " moved";
     }
-    std::vector files{request.from};
-    const reconfig::change::Change change(request);
-    for (const reconfig::change::Write& step : change.steps()) {
-        files.push_back(step.layout);
-    }
-    return files;
+    return request;
+}
+
+std::uint32_t network_of(totem::LinkId link, const Options& options, const fault::MoveLink& move) {
+    return (move.network.value_or(0) + (link == kMovedLink ? 0 : 1)) % options.networks.count;
 }
 
 // Empty if the file lacks the link.
@@ -44,8 +47,8 @@ std::vector<FaultKind> unusable_links(const Options& options, const fault::MoveL
                                       const reconfig::change::Layout& of_late) {
     const NodeMask late = all_nodes(options.nodes) & ~move.early;
     std::vector<FaultKind> kinds;
-    std::uint32_t network = move.network.value_or(0);
     for (const totem::LinkId link : {kMovedLink, reconfig::change::spare_link(kMovedLink)}) {
+        const std::uint32_t network = network_of(link, options, move);
         const std::string ahead = addresses_on(of_early, link);
         const std::string behind = addresses_on(of_late, link);
         const NodeMask lacking = (ahead.empty() ? move.early : 0) | (behind.empty() ? late : 0);
@@ -54,33 +57,105 @@ std::vector<FaultKind> unusable_links(const Options& options, const fault::MoveL
         } else if (ahead != behind) {
             kinds.emplace_back(fault::Cut{{move.early, late, network}, true});
         }
-        network = (network + 1) % options.networks.count;
     }
     return kinds;
 }
 
 }  // namespace
 
-// In every other period, the early nodes already run the next file.
-Schedule link_move_steps(const Options& options, const Fault& fault) {
-    const auto* const move = fault.as<fault::MoveLink>();
-    if (move == nullptr) {
-        return {};
+void LinkMoves::begin(Instant now, const Fault& fault) {
+    if (!fault.is<fault::MoveLink>()) {
+        return;
     }
-    const auto files = plan_link_move(options.nodes);
-    const auto periods = static_cast<std::uint32_t>(2 * files.size() - 1);
-    const Duration each = fault.lasts / periods;
-    Schedule steps;
-    for (std::uint32_t period = 0; period < periods; ++period) {
-        const auto kinds =
-            unusable_links(options, *move, files[(period + 1) / 2], files[period / 2]);
-        TOTEM_CHECK(kinds.size() < 2);  // one of the two links must carry the ring
-        for (const FaultKind& kind : kinds) {
-            // The periods overlap, so that no network returns between two that lack it.
-            steps.push_back({fault.at + each * period, each + Duration{1}, kind});
+    const auto host = std::ranges::find_if(
+        *nodes_, [](const auto& node) { return node->stack() != nullptr && !node->paused(); });
+    if (host == nodes_->end()) {
+        world_.recorder.tell_checkers(CommandRefused{{now, 0, 0}, &fault});
+        return;
+    }
+    const auto request = move_request(world_.options, (*host)->stack()->config());
+    moves_.push_back({fault, static_cast<std::uint32_t>(host - nodes_->begin()),
+                      reconfig::change::Change(request), request.from, request.from, now,
+                      now + fault.lasts});
+}
+
+void LinkMoves::heal(Instant now) {
+    for (const Move& move : std::exchange(moves_, {})) {
+        finish(now, move);
+    }
+}
+
+void LinkMoves::finish(Instant now, const Move& move) const {
+    if (move.version == 1) {
+        world_.recorder.log(now, "pvecm has not moved the link");
+        world_.recorder.tell_checkers(CommandRefused{{now, 0, 0}, &move.fault});
+    }
+}
+
+// Nothing if its totemd does not answer.
+std::optional<reconfig::change::Action> LinkMoves::ask_planner(Move& move) const {
+    const SimNode& host = *(*nodes_)[move.on];
+    if (host.stack() == nullptr || host.paused() || !host.configuration()) {
+        return std::nullopt;
+    }
+    const NetworkState state = world_.wire.network().state();
+    const bool quorate = host.stack()->votes().ballot().quorate();
+    reconfig::change::Observation seen{
+        .self = id_of(move.on), .quorate = quorate, .writable = quorate};
+    for (std::uint32_t node = 0; node < state.nodes; ++node) {
+        if ((host.configuration()->members & mask_of(node)) == 0) {
+            continue;
+        }
+        reconfig::change::Member& member = seen.members[id_of(node)];
+        member.running = move.version;
+        for (const totem::LinkId link : move.of_late.links()) {
+            const Direction path{
+                network_of(link, world_.options, *move.fault.as<fault::MoveLink>()), move.on, node};
+            if (std::max(state.paths[path], state.paths[path.reversed()]) < PathCondition::kDead) {
+                member.links.insert(link);
+            }
         }
     }
-    return steps;
+    return move.change.next(seen);
+}
+
+bool LinkMoves::add_period(Instant now, Move& move, Schedule& steps) const {
+    if (move.of_early != move.of_late) {
+        move.of_late = move.of_early;
+    } else if (const auto action = ask_planner(move)) {
+        const auto* const write = std::get_if<reconfig::change::Write>(&*action);
+        if (std::holds_alternative<reconfig::change::Refuse>(*action)) {
+            return false;
+        }
+        // The first period shows the cluster before the move.
+        if (write != nullptr && move.periods != 0) {
+            move.of_early = write->layout;
+            move.change.written(++move.version);
+        }
+    }
+    const auto kinds = unusable_links(world_.options, *move.fault.as<fault::MoveLink>(),
+                                      move.of_early, move.of_late);
+    TOTEM_CHECK(kinds.size() < 2);  // one of the two links must carry the ring
+    const Instant begins = std::max(now, move.next_period);
+    move.next_period += move.fault.lasts / kMovePeriods;
+    for (const FaultKind& kind : kinds) {
+        // The periods overlap, so that no network returns between two that lack it.
+        const Duration lasts = std::max(begins, move.next_period) - begins + Duration{1};
+        steps.push_back({begins.time_since_epoch(), lasts, kind});
+    }
+    return ++move.periods < kMovePeriods;
+}
+
+void LinkMoves::add_due_steps(Instant now, Schedule& steps) {
+    for (auto move = moves_.begin(); move != moves_.end();) {
+        const bool due = now >= move->next_period - move->fault.lasts / (4 * kMovePeriods);
+        if (due && (now > move->ends || !add_period(now, *move, steps))) {
+            finish(now, *move);
+            move = moves_.erase(move);
+        } else {
+            ++move;
+        }
+    }
 }
 
 }  // namespace sim

@@ -20,7 +20,9 @@ const char* wrong_new_votes(const PlanTruth& truth) {
     const ClusterConfig& to = truth.to;
     const NodeMask voters = truth.members | ~from.listed;
     const std::uint32_t votes = to.votes_of(voters) + to.device_votes;
-    if (!truth.overridden && 2 * votes + (truth.half_suffices ? 1 : 0) <= to.total()) {
+    const bool others_off = truth.off != 0 && (to.listed & ~truth.members & ~truth.off) == 0;
+    if (!truth.overridden && !others_off &&
+        2 * votes + (truth.half_suffices ? 1 : 0) <= to.total()) {
         return "wrote a file by which the members have no quorum";
     }
     if ((truth.behind & to.listed) != 0 &&
@@ -74,7 +76,7 @@ const char* wrong_decision(const reconfig::change::Action& action, const PlanTru
                                                      : nullptr;
     }
     if (std::holds_alternative<reconfig::change::SetExpected>(action)) {
-        return (staying & ~truth.members) != 0 && !truth.was_overridden
+        return (staying & ~truth.members & ~truth.off) != 0 && !truth.was_overridden
                    ? "lowered the expected votes while a node that stays may run elsewhere"
                    : nullptr;
     }

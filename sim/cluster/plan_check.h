@@ -19,6 +19,7 @@ struct PlanTruth {
     bool was_overridden = false;  // at an earlier step of this change
     bool half_suffices = false;   // by two_node or a tie-breaker
     bool epoch_open = true;       // a regular one with the votes of `from`, if there is a cfsd
+    NodeMask off = 0;             // by the word of an administrator who removes the device
 };
 
 // Each returns what is wrong, or null.

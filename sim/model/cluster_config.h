@@ -24,6 +24,7 @@ struct ClusterConfig {
     NodeMask keepers = 0;
     Votes own_votes{};  // of the keepers
     bool device_removed = false;
+    std::uint32_t expected_in_cmap = 0;  // it stands for the file's number until the next reload
 
     // Differs between files with another version, node list or votes.
     [[nodiscard]] std::uint64_t identity() const {
@@ -63,11 +64,11 @@ struct QuorumOptions {
     bool never_wait = false;  // "wait_for_all: 0", where another option would turn it on
     std::chrono::milliseconds last_man_standing{};  // the window; 0: off
     votequorum::TieBreaker tie_breaker;
-    std::uint32_t downscale_to = 0;  // allow_downscale with these expected_votes; 0: off
-    bool tracks_votes = false;       // expected_votes_tracking
-    std::uint32_t device_votes = 0;  // 0: no device; 1: ffsplit; more: lms
-    // Seeds leave these as they are.
+    std::uint32_t downscale_to = 0;    // allow_downscale with these expected_votes; 0: off
+    bool tracks_votes = false;         // expected_votes_tracking
+    std::uint32_t device_votes = 0;    // 0: no device; 1: ffsplit; more: lms
     std::uint32_t expected_votes = 0;  // 0: those of the node list and the device
+    // Seeds leave these as they are.
     std::chrono::milliseconds device_timeout{1000};
     std::chrono::milliseconds device_sync_timeout{0};  // 0: what the ring and the arbiter need
 

@@ -15,6 +15,7 @@
 #include "sim/model/sleep_faults.h"
 #include "sim/model/slow_line.h"
 #include "sim/model/timers.h"
+#include "sim/model/untidy_faults.h"
 #include "totem/core/codec.h"
 #include "totem/core/trace.h"
 
@@ -263,6 +264,16 @@ void draw_ring_episodes(const Options& options, const Span& span, Schedule& sche
     }
 }
 
+void draw_config_episodes(const Options& options, Schedule& schedule) {
+    if (draw_untidy_faults(options, schedule)) {
+        return;
+    }
+    if (Draws(options.seed, Purpose::kConfig, 4).chance(400)) {
+        draw_quorum_faults(options, schedule);
+    }
+    draw_config_faults(options, schedule);
+}
+
 // The times of faults are multiples of the timeout that excludes a node.
 Span span_of(const Options& options) {
     const bool shipped = options.timers == Timers::kShipped;
@@ -324,10 +335,7 @@ Schedule draw_schedule(const Options& options) {
     }
     draw_ring_episodes(options, span, schedule);
     if (runs_config(options)) {
-        if (Draws(options.seed, Purpose::kConfig, 4).chance(400)) {
-            draw_quorum_faults(options, schedule);
-        }
-        draw_config_faults(options, schedule);
+        draw_config_episodes(options, schedule);
     } else if (draws_quorum(options.profile)) {
         draw_quorum_faults(options, schedule);
         draw_reloads(options, schedule);

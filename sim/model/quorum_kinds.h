@@ -45,6 +45,27 @@ struct Reload {
     Fields fields() { return {{"nodes", nodes}}; }
 };
 
+// In the config profiles only, as is the next. Both last until a reload or a restart.
+struct CmapExpected {
+    static constexpr std::string_view kName = "cmap-expected";
+    static constexpr std::string_view kSentence =
+        "the administrator sets quorum.expected_votes to {votes} in cmap on {nodes}";
+    NodeMask nodes = 0;
+    std::uint32_t votes = 1;
+
+    Fields fields() { return {{"nodes", nodes}, {"votes", votes, 1, 1'000'000}}; }
+};
+
+struct QuorumtoolVotes {
+    static constexpr std::string_view kName = "quorumtool-votes";
+    static constexpr std::string_view kSentence =
+        "the administrator runs corosync-quorumtool -v {votes} on {nodes}";
+    NodeMask nodes = 0;
+    std::uint32_t votes = 0;
+
+    Fields fields() { return {{"nodes", nodes}, {"votes", votes, 0, 1'000'000}}; }
+};
+
 // ---- edits of corosync.conf, which are given up if they still wait when the fault ends
 
 struct AddNode {
@@ -77,12 +98,16 @@ struct SetVotes {
 struct SetDevice {
     static constexpr std::string_view kName = "set-device";
     static constexpr std::string_view kSentence =
-        "the administrator makes the quorum device {device}, on {nodes} if possible";
+        "the administrator makes the quorum device {device}, on {nodes} if possible"
+        "{yes?, and calls missing nodes off without looking}";
     enum class Device : std::uint8_t { kAbsent, kPresent };
     NodeMask nodes = 0;
     Device device{};
+    bool yes = false;
 
-    Fields fields() { return {{"nodes", nodes}, {"device", device, "absent, present"}}; }
+    Fields fields() {
+        return {{"nodes", nodes}, {"device", device, "absent, present"}, {"yes", yes}};
+    }
 };
 
 struct EditOptions {

@@ -16,9 +16,14 @@ bool waits_for_all(const Options& options) {
 
 std::uint32_t expected_by_file(const Options& options, const ClusterConfig& config) {
     const QuorumOptions& quorum = options.quorum;
+    if (config.expected_in_cmap != 0) {
+        return config.expected_in_cmap;
+    }
     const std::uint32_t given =
         quorum.downscale_to != 0 ? quorum.downscale_to : quorum.expected_votes;
-    return given != 0 ? given : config.total();
+    // pvecm takes the device's votes out of the number.
+    const std::uint32_t removed = config.device_removed ? quorum.device_votes : 0;
+    return given > removed ? given - removed : config.total();
 }
 
 bool breaks_ties(const Options& options, const ClusterConfig& config) {

@@ -43,7 +43,7 @@ using FaultKind = std::variant<
     fault::Trap, fault::Sleep, fault::Interrupt, fault::RunFull,
     fault::UnsyncedConfig, fault::Restore,
     fault::WriteBurst, fault::MoveLink, fault::PreferNetwork, fault::SetToken, fault::ChangeKey,
-    fault::SetDevice
+    fault::SetDevice, fault::CmapExpected, fault::QuorumtoolVotes
     >;
 // clang-format on
 

@@ -125,8 +125,10 @@ class SimNode {
     [[nodiscard]] bool starts_itself(std::uint32_t client) const {
         return files_ == nullptr || client != kForeigner;
     }
-    // An administrator says how many votes are to be expected.
-    void expect_votes(Instant now, std::uint32_t votes);
+    // An administrator's commands. Each returns false if totemd does not answer, or refuses.
+    bool expect_votes(Instant now, std::uint32_t votes);
+    bool set_expected_in_cmap(Instant now, std::uint32_t votes);
+    bool set_own_votes(Instant now, std::uint32_t votes);
     // Null where no cfsd is.
     [[nodiscard]] CfsProgram* files() const noexcept { return files_; }
     // Null where no model of pmxcfs is.

@@ -227,8 +227,7 @@ void SimNode::command(Instant now, HostCommand command) {
         return;
     }
     now_ = now;
-    const bool reloads =
-        command == HostCommand::kReload || command == HostCommand::kReloadAndEndOverride;
+    const bool reloads = reads_file(command);
     if (reloads && config_host_ != nullptr) {
         config_host_->load();
     }

@@ -6,6 +6,7 @@
 #include "sim/node/sim_node.h"
 #include "sim/workload/group_program.h"
 #include "sim/workload/status_program.h"
+#include "totem/client/fields.h"
 
 namespace sim {
 
@@ -118,15 +119,52 @@ void SimNode::heal_files(Instant now) {
     }
 }
 
-void SimNode::expect_votes(Instant now, std::uint32_t votes) {
-    if (!alive() || paused() || stack_machine_ == nullptr ||
-        stack_machine_->stack().synchronising()) {
-        return;
+namespace {
+
+bool takes_commands(const SimNode& node) {
+    return node.stack() != nullptr && !node.paused() && !node.stack()->stack().synchronising();
+}
+
+}  // namespace
+
+bool SimNode::set_expected_in_cmap(Instant now, std::uint32_t votes) {
+    const std::uint32_t device = host_files_.config.device_votes;
+    if (!takes_commands(*this) || (device != 0 && votes < device + 2)) {
+        return false;
     }
+    host_files_.config.expected_in_cmap = votes;
+    world_.recorder.publish(
+        FileVotes{{now, index_, life_}, votes, world_.options.votes_of_all(), true});
+    world_.recorder.publish(QuorumInput{{now, index_, life_}, QuorumInput::Kind::kOverride, votes});
+    world_.recorder.publish(ConfigLoaded{{now, index_, life_}, host_files_.config, true});
+    command(now, HostCommand::kApplyCmap);
+    return true;
+}
+
+bool SimNode::set_own_votes(Instant now, std::uint32_t votes) {
+    if (!takes_commands(*this) ||
+        !stack_machine_->votes().ballot().may_set_votes(id_of(index_), votes)) {
+        return false;
+    }
+    client::Bytes request(24);  // see docs/internals/ipc.md
+    client::set_field(request, 0, 2U);
+    client::set_field(request, 8, 24U);
+    client::set_field(request, 16, votes);
+    ask_votequorum(now, request,
+                   QuorumInput{{now, index_, life_}, QuorumInput::Kind::kOwnVotes, votes});
+    return true;
+}
+
+bool SimNode::expect_votes(Instant now, std::uint32_t votes) {
+    if (!takes_commands(*this)) {
+        return false;
+    }
+    const bool accepted = stack_machine_->votes().ballot().may_expect(votes);
     world_.recorder.publish(
         FileVotes{{now, index_, life_}, votes, world_.options.votes_of_all(), true});
     world_.recorder.publish(QuorumInput{{now, index_, life_}, QuorumInput::Kind::kOverride, votes});
     ask_votequorum(now, client::votequorum_set_expected(votes));
+    return accepted;
 }
 
 }  // namespace sim

@@ -5,6 +5,7 @@
 #include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/trace/record.h"
+#include "totem/config/quorum_check.h"
 #include "totem/core/check.h"
 
 namespace sim {
@@ -25,6 +26,20 @@ totem::group::ClusterFacts facts_of(totem::NodeId self, const ClusterConfig& con
     return facts;
 }
 
+// totemd's own code decides, and the checkers judge by breaks_ties().
+bool has_tie_breaker(const Options& options, const ClusterConfig& config) {
+    totem::config::ClusterConfig file;
+    file.quorum.auto_tie_breaker = options.quorum.tie_breaker.on();
+    file.quorum.expected_votes = expected_by_file(options, config);
+    file.quorum.wait_for_all = waits_for_all(options);
+    for (std::uint32_t node = 0; node < options.nodes; ++node) {
+        if ((config.listed & mask_of(node)) != 0) {
+            file.nodes.emplace_back().quorum_votes = config.votes.of(node);
+        }
+    }
+    return effective_tie_breaker(file).kind != totem::config::TieBreaker::Kind::kNone;
+}
+
 votequorum::Options vote_options(totem::NodeId self, const Options& options,
                                  const ClusterConfig& config) {
     const QuorumOptions& quorum = options.quorum;
@@ -38,7 +53,7 @@ votequorum::Options vote_options(totem::NodeId self, const Options& options,
         votes.listed.push_back(node.id);
         votes.listed_votes[node.id] = config.votes.of(totem::raw(node.id) - 1);
     }
-    if (breaks_ties(options, config)) {
+    if (has_tie_breaker(options, config)) {
         votes.tie_breaker = quorum.tie_breaker;
     }
     if (quorum.last_man_standing.count() != 0) {
@@ -54,6 +69,12 @@ votequorum::Options vote_options(totem::NodeId self, const Options& options,
                         given ? quorum.device_sync_timeout : needed};
     }
     return votes;
+}
+
+votequorum::ReloadCause cause_of(HostCommand command) {
+    const bool by_hand =
+        command == HostCommand::kReloadByHand || command == HostCommand::kApplyCmap;
+    return by_hand ? votequorum::ReloadCause::kCommand : votequorum::ReloadCause::kAutomatic;
 }
 
 }  // namespace
@@ -122,13 +143,15 @@ void StackMachine::show_version() {
 void StackMachine::run(HostCommand command, totem::group::Outbox& out) {
     const totem::NodeId self = cpg_.self();
     switch (command) {
+        case HostCommand::kApplyCmap:
+        case HostCommand::kReloadByHand:
         case HostCommand::kReload:
         case HostCommand::kReloadAndEndOverride:
             config_ = files_->config;
             tie_break_ = tie_break_node(*options_, config_);
             cmap_.set_facts(facts_of(self, config_));
             cfg_.set_facts(facts_of(self, config_));
-            votes_.reconfigure(vote_options(self, *options_, config_), out);
+            votes_.reconfigure(vote_options(self, *options_, config_), out, cause_of(command));
             if (command == HostCommand::kReloadAndEndOverride) {
                 votes_.give_up_override(out);
             }

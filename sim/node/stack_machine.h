@@ -39,8 +39,15 @@ enum class HostCommand : std::uint8_t {
     kAskAllToReload,
     kResetExpected,
     kSetFormerVotes,
-    kLoadKey
+    kLoadKey,
+    kReloadByHand,
+    kApplyCmap
 };
+
+[[nodiscard]] constexpr bool reads_file(HostCommand command) {
+    return command == HostCommand::kReload || command == HostCommand::kReloadAndEndOverride ||
+           command == HostCommand::kReloadByHand;
+}
 
 class StackMachine : public Machine {
   public:

@@ -14,6 +14,7 @@
 #include "sim/model/partitions.h"
 #include "sim/model/profile.h"
 #include "sim/model/timers.h"
+#include "sim/model/untidy_faults.h"
 #include "sim/scenario/run_summary.h"
 #include "sim/scenario/workers.h"
 #include "totem/core/check.h"
@@ -380,6 +381,7 @@ Scenario draw_scenario(const Request& request, std::uint64_t seed) {
     Scenario scenario;
     scenario.options =
         draw_options(seed, request.nodes, seconds{request.seconds}, request.profile, request.layer);
+    draw_untidy_options(scenario.options);
     set_timers(scenario.options, request.timers.value_or(default_timers(scenario.options)));
     draw_networks(scenario.options, request.networks.value_or(default_networks(request.profile)),
                   request.transport);

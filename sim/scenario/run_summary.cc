@@ -51,6 +51,15 @@ void FaultCounter::on(const FaultChanged& event) {
     }
 }
 
+// A command for several nodes is counted once, by the first.
+void FaultCounter::on(const CommandRefused& event) {
+    if ((event.fault->nodes() & all_nodes(event.where.node)) == 0) {
+        Played::Kind& kind = played_->faults[event.fault->name()];
+        --kind.count;
+        ++kind.refused;
+    }
+}
+
 void RunSummary::add(const Played& played, const Outcome& outcome) {
     const Options& options = played.options;
     if (++seeds_ == 1) {
@@ -58,8 +67,10 @@ void RunSummary::add(const Played& played, const Outcome& outcome) {
     }
     all_.length += played.length;
     for (const auto& [name, kind] : played.faults) {
-        all_.faults.try_emplace(name, Played::Kind{0, kind.example}).first->second.count +=
-            kind.count;
+        Played::Kind& sum = all_.faults[name];
+        sum.example = sum.count == 0 ? kind.example : sum.example;
+        sum.count += kind.count;
+        sum.refused += kind.refused;
     }
     transports_.emplace(to_string(transport_of(options.networks)));
     timers_.emplace(options.timers == Timers::kShipped ? "default" : "shortened");
@@ -111,13 +122,23 @@ std::string RunSummary::faults_text() const {
         lead.resize(std::max(lead.size(), kLeadWidth), ' ');
         text += hanging(lead, example);
     };
+    std::string refused;
     for (const auto& [name, kind] : all_.faults) {
-        add(kind.count, name, kind.example);
+        if (kind.count != 0) {
+            add(kind.count, name, kind.example);
+        }
+        if (kind.refused != 0) {
+            refused.append(refused.empty() ? "" : ", ").append(std::to_string(kind.refused));
+            refused.append(" ").append(name);
+        }
     }
     if (files_.power_cuts > 0) {
         add(files_.power_cuts, "power cut", "at the end, all nodes lose power while they write");
     } else if (all_.faults.empty()) {
         text += "  None.\n";
+    }
+    if (!refused.empty()) {
+        text += hanging("  ", "Refused or given up, and so not played: " + refused + '.');
     }
     return text + hanging("  ", "The profile is " + profile + ": " +
                                     std::string(profile_summary(profile)) + '.');

@@ -22,6 +22,7 @@ struct Played {
     struct Kind {
         std::uint64_t count = 0;
         std::string example{};
+        std::uint64_t refused = 0;  // commands; they are not in `count`
     };
     Options options{};
     Duration length{};
@@ -37,6 +38,7 @@ class FaultCounter : public Checker {
 
     using Checker::on;
     void on(const FaultChanged& event) override;
+    void on(const CommandRefused& event) override;
 
   private:
     Played* played_;

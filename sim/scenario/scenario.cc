@@ -12,6 +12,7 @@
 #include "cfs/core/backlog/disk_wait.h"
 #include "sim/model/knet_options.h"
 #include "sim/model/network_faults.h"
+#include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/timers.h"
 #include "sim/scenario/seed_file_faults.h"
@@ -111,9 +112,11 @@ struct QuorumKey {
 
 constexpr std::string_view kFlag = "true or false";
 constexpr std::string_view kCount = "a number from 0 to 1000000";
-constexpr std::array<QuorumKey, 9> kQuorumKeys = {{
+constexpr std::array<QuorumKey, 10> kQuorumKeys = {{
     {"votes", "a list with the votes of each node", read_votes},
     {"unlisted", "a list of node ids", read_unlisted},
+    {"expected_votes", kCount,
+     [](const TomlValue& node, Options& to) { return read_value(node, to.quorum.expected_votes); }},
     {"two_node", kFlag,
      [](const TomlValue& node, Options& to) { return read_value(node, to.two_node); }},
     {"wait_for_all", kFlag, read_wait_for_all},
@@ -147,6 +150,9 @@ void read_quorum(const TomlTable& table, Options& options) {
                                                std::string(key.must_be));
         }
     }
+    if (options.quorum.expected_votes != 0 && !runs_config(options)) {
+        table.fail("expected_votes", "needs a profile such as \"config\"");
+    }
     if (const auto error = quorum_options_error(options)) {
         table.fail(*error);
     }
@@ -179,6 +185,7 @@ std::string format_quorum(const Options& options) {
     const auto window = quorum.last_man_standing.count();
     add(uneven, "votes", "[" + votes + "]");
     add(quorum.unlisted != 0, "unlisted", nodes_array(quorum.unlisted));
+    add(quorum.expected_votes != 0, "expected_votes", std::to_string(quorum.expected_votes));
     add(options.two_node, "two_node", "true");
     add(options.wait_for_all || quorum.never_wait, "wait_for_all",
         options.wait_for_all ? "true" : "false");

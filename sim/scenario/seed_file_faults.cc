@@ -96,7 +96,12 @@ const char* unmet_need(const TomlTable& table, const Fault& fault, const Options
         return "a profile such as \"config\", device_votes in [quorum], and the key for, which "
                "says how long the administrator tries";
     }
-    if (fault.is<fault::WriteBurst, fault::SetDevice, fault::SetToken, fault::PreferNetwork>() &&
+    if (fault.is<fault::CmapExpected, fault::QuorumtoolVotes>() &&
+        !(runs_config(options) && table.has("votes"))) {
+        return "a profile such as \"config\", and the key votes";
+    }
+    if (fault.is<fault::WriteBurst, fault::SetDevice, fault::SetToken, fault::PreferNetwork,
+                 fault::CmapExpected, fault::QuorumtoolVotes>() &&
         !table.has("nodes")) {
         return "the key nodes, as in nodes = [1]";
     }

@@ -86,6 +86,7 @@ class Shrinker {
         change_options([](Options& o) { o.lasting_cuts.clear(); });
         change_options([](Options& o) { o.networks.detection = {}; });
         change_options([](Options& o) { o.two_node = false; });
+        change_options([](Options& o) { o.quorum.expected_votes = 0; });
         change_options([](Options& o) { o.quorum.tie_breaker = {}; });
         change_options([](Options& o) { o.quorum.last_man_standing = {}; });
         change_options([](Options& o) { o.quorum.downscale_to = 0; });

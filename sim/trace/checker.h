@@ -19,6 +19,7 @@ namespace sim {
 
 struct ConfigStep;    // sim/trace/config_record.h
 struct FaultChanged;  // sim/trace/promise_record.h
+struct CommandRefused;
 struct FilesShown;
 struct StatusEvent;  // sim/trace/status_record.h
 struct StoreStep;    // sim/trace/store_record.h
@@ -70,6 +71,7 @@ class Checker {
     virtual void on(const Paused& event) { ignore(&event); }
     virtual void on(const GraphChanged& event) { ignore(&event); }
     virtual void on(const FaultChanged& event) { ignore(&event); }
+    virtual void on(const CommandRefused& event) { ignore(&event); }
     virtual void on(const Failed& event) { ignore(&event); }
     virtual void on(const Originated& event) { ignore(&event); }
     virtual void on(const Held& event) { ignore(&event); }

@@ -14,6 +14,12 @@ struct FaultChanged {
     bool begins = false;
 };
 
+// A fault that has begun was a command, which has ended without changing anything.
+struct CommandRefused {
+    Where where;
+    const Fault* fault = nullptr;  // valid while the event is published
+};
+
 // From now on, readers on this node see the state at `place`.
 struct FilesShown {
     Where where;

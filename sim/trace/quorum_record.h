@@ -34,6 +34,10 @@ struct QuorumInput {
         kRemedy,      // the administrator runs a command here; value = rejoin::Remedy::Action
         kNoRemedy,    // the nodes have not converged, and none names a command
         kRecordLost,  // it had stopped before its last confirmation was on the disk
+        kOwnVotes,    // value = the votes that an administrator gives it at run time
+        // `pvecm qdevice remove` has ended here, and the missing nodes were off. value = the
+        // version that it began with, which was the latest.
+        kDeviceRemoved,
     };
     Where where;
     Kind kind{};

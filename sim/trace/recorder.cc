@@ -166,6 +166,9 @@ Recorder::Line Recorder::line(const QuorumView& e) {
         pack(e.expected, e.synchronising ? 1U : 0U)};
 }
 Recorder::Line Recorder::line(const ConfigLoaded& e) {
+    if (const std::uint32_t votes = e.config.expected_in_cmap; votes != 0) {
+        return {"takes {a} expected votes from cmap", e.where, {}, votes, 0, 0};
+    }
     return {e.reload ? "reloads corosync.conf version {a}: nodes {b:nodes}, {c} votes"
                      : "reads corosync.conf version {a}: nodes {b:nodes}, {c} votes",
             e.where,
@@ -189,7 +192,9 @@ Recorder::Line Recorder::line(const QuorumInput& e) {
         "gets the command that was named: {a:pvecm conflict keep|scp and restart|pvecm config "
         "apply|pvecm leave|restart without files|pvecm wake}",
         "has another corosync.conf than others, and no node names a command",
-        "has lost the record of its last confirmed corosync.conf"};
+        "has lost the record of its last confirmed corosync.conf",
+        "is told to have {a} votes",
+        "has removed the quorum device from version {a}, while the missing nodes were off"};
     return {kInputs.at(static_cast<std::size_t>(e.kind)), e.where, {}, e.value, 0, 0};
 }
 Recorder::Line Recorder::line(const SyncWaits& e) {

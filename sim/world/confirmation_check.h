@@ -19,10 +19,13 @@ class ConfirmationCheck : public Checker {
     // The text of a node's file. `running` gives "" unless the node takes it for confirmed.
     using ReadFile = std::function<std::string(std::uint32_t node)>;
 
-    ConfirmationCheck(Findings& findings, std::uint32_t nodes, ReadFile on_disk, ReadFile running)
+    // `expected_votes`: as the files state them, or 0.
+    ConfirmationCheck(Findings& findings, std::uint32_t nodes, ReadFile on_disk, ReadFile running,
+                      std::uint32_t expected_votes = 0)
         : Checker("confirmation", findings),
           on_disk_(std::move(on_disk)),
           running_(std::move(running)),
+          expected_votes_(expected_votes),
           nodes_(nodes) {}
 
     using Checker::on;
@@ -35,8 +38,12 @@ class ConfirmationCheck : public Checker {
         Node& node = nodes_[event.where.node];
         if (event.reload && node.view.quorate && !node.loaded.empty()) {
             const ClusterConfig& base = node.loaded.back();
-            if (node.view.expected >= base.total() ||
-                2 * (base.votes_of(node.view.members) + base.device_votes) > base.total()) {
+            const std::uint32_t votes = base.votes_of(node.view.members) + base.device_votes;
+            // A low number in the file or in cmap is no override to the node.
+            const std::uint32_t stated =
+                base.expected_in_cmap != 0 ? base.expected_in_cmap : expected_votes_;
+            if (node.view.expected >= base.total() || 2 * votes > base.total() ||
+                (stated != 0 && 2 * votes > stated)) {
                 loaded_in_majority_.insert(event.config.identity());
             }
         }
@@ -103,6 +110,7 @@ class ConfirmationCheck : public Checker {
 
     ReadFile on_disk_;
     ReadFile running_;
+    std::uint32_t expected_votes_;
     std::vector<Node> nodes_;
     std::map<std::string, NodeMask> stored_;  // at any time
     std::set<std::string> confirmed_;

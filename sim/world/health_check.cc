@@ -57,6 +57,8 @@ void add_votes(const StackMachine& machine, NodeMask members, health::Facts& fac
                    .tracking = ballot.most_expected().has_value(),
                    .tie_breaker = ballot.options().tie_breaker.on(),
                    .tie_break = id_of(machine.tie_break())};
+    // `configured` includes the tracked votes here.
+    facts.votes.listed = facts.votes.tracking ? 0 : config.total();
 }
 
 // The newest heartbeat stands in for the node's clock.
@@ -204,7 +206,9 @@ bool HealthCheck::works(std::uint32_t node) const {
     const ClusterConfig& config = host.stack()->config();
     const cfs::Replica* replica = host.files() == nullptr ? nullptr : host.files()->replica();
     return ballot.quorate() && ballot.tally().highest_expected == config.total() &&
-           ballot.self().votes == config.votes_of(mask_of(node)) &&
+           (options_->quorum.expected_votes == 0 ||
+            options_->quorum.expected_votes == config.total()) &&
+           config.expected_in_cmap == 0 && ballot.self().votes == config.votes_of(mask_of(node)) &&
            (host.files() == nullptr || (replica != nullptr && replica->writable()));
 }
 

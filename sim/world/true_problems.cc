@@ -30,12 +30,14 @@ void add_true_votes(const SimNode& host, NodeMask self, const Options& options,
     entries.push_back({Cause::kNoQuorum, ballot.quorate() ? 0 : self});
     entries.push_back(
         {Cause::kOverride, expected < configured && missing != 0 ? self : 0, 0, false});
-    entries.push_back({Cause::kVotesRaised, expected > configured && !tracks ? self : 0, 0, false});
+    const bool raised = configured > config.total() || expected > config.total();
+    entries.push_back({Cause::kVotesRaised, raised && !tracks ? self : 0, 0, false});
     // With one vote each and a plain majority, every missing node costs a spare one.
     const bool plain = config.version == 1 && config.same_votes({1, config.listed, {}}) &&
                        expected == count_of(config.listed) && expected == config.total() &&
-                       expected == configured && !options.two_node &&
-                       !options.quorum.tie_breaker.on();
+                       expected == configured &&
+                       ballot.tally().total == count_of(config.listed & ~missing) &&
+                       !options.two_node && !options.quorum.tie_breaker.on();
     entries.push_back({Cause::kLowRedundancy, plain && ballot.quorate() ? missing : 0,
                        ballot.quorate() ? all_nodes(options.nodes) : 0, false});
 }

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "sim/checkers/all.h"
-#include "sim/cluster/link_move.h"
 #include "sim/model/random.h"
 #include "sim/node/config_text.h"
 #include "sim/world/confirmation_check.h"
@@ -48,7 +47,8 @@ World::World(const Options& options, const Schedule& schedule)
             [this](std::uint32_t node) {
                 const auto& core = *nodes_[node]->config_host()->core();
                 return core.standing().is_confirmed() ? core.setup().text : "";
-            });
+            },
+            options_.quorum.expected_votes);
     }
     for (std::uint32_t node = 0; node < options_.nodes; ++node) {
         nodes_.push_back(
@@ -115,7 +115,6 @@ void World::begin_fault(const Fault& fault) {
     }
     traps_.begin(fault);
     faults_.begin(now_, fault);
-    add_faults(link_move_steps(options_, fault));  // last, since `fault` is in the schedule
 }
 
 void World::spring_traps(std::uint32_t node) {
@@ -124,7 +123,7 @@ void World::spring_traps(std::uint32_t node) {
         add_faults({fault});
     }
     add_faults(strikes_->sprung(now_));
-    add_faults(faults_.sprung());
+    add_faults(faults_.sprung(now_));
 }
 
 Outcome World::run() {

@@ -36,9 +36,10 @@ TEST(FaultKinds, EachIsReadBackAndExplained) {
             field.set(field.least + 1);
         }
         const auto read =
-            load(sim::describe(fault), fault.is<fault::SetDevice>()
-                                           ? "profile = 'config'\n[quorum]\ndevice_votes = 1"
-                                           : "profile = 'sealed-files'");
+            load(sim::describe(fault),
+                 fault.is<fault::SetDevice, fault::CmapExpected, fault::QuorumtoolVotes>()
+                     ? "profile = 'config'\n[quorum]\ndevice_votes = 1"
+                     : "profile = 'sealed-files'");
         ASSERT_TRUE(read) << read.error();
         EXPECT_EQ(sim::describe(read->schedule.at(0)), sim::describe(fault));
         EXPECT_EQ(sim::explain(fault).find_first_of("{}?"), std::string::npos);
@@ -67,9 +68,11 @@ TEST(FaultKinds, AWrongKeyOrValueIsNamed) {
 }
 
 TEST(FaultKinds, OneThatCouldDoNothingIsRefused) {
-    for (const std::string kind : {"write-burst", "change-key", "set-device"}) {
+    for (const std::string kind : {"write-burst", "change-key", "set-device", "quorumtool-votes"}) {
         EXPECT_NE(error_of("kind = '" + kind + "'").find(kind + " needs "), std::string::npos);
     }
+    EXPECT_NE(error_of("kind = 'cmap-expected'\nvotes = 1").find("needs a profile such as"),
+              std::string::npos);
     EXPECT_NE(error_of("kind = 'set-token'\npercent = 50").find("needs the key nodes"),
               std::string::npos);
 }
