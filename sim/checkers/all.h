@@ -124,7 +124,8 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
                                         options.files.follows_quorum);
     recorder.add_checker<FileSides>(recorder.files(), options.nodes, options.files.follows_quorum);
     if (options.files.follows_quorum) {
-        recorder.add_checker<PmxcfsModel>(recorder.files(), options.nodes);
+        recorder.add_checker<PmxcfsModel>(recorder.files(), options.nodes,
+                                          options.ring.token_retransmit);
     }
     recorder.add_checker<FileLiveness>(recorder.files(), options.nodes,
                                        options.ring.token + options.ring.consensus);

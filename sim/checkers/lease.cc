@@ -168,9 +168,17 @@ void Lease::on(const FilesWritable& event) {
     check(event.where.node, event.where.at);
 }
 
+void Lease::on(const FileStatus& event) {
+    Node& node = nodes_[event.where.node];
+    node.files_ring = node.view.node_ring;
+}
+
 void Lease::check(std::uint32_t index, Instant now) {
     const Node& node = nodes_[index];
-    if (!node.view.quorate || (!node.runs && now >= node.writable_until)) {
+    // A cfsd that is still in an earlier ring, which needed no lease, has yet to read of this one.
+    const bool unread = node.writable_until == Instant::max() &&
+                        node.files_ring.value_or(node.view.node_ring) != node.view.node_ring;
+    if (!node.view.quorate || (!node.runs && (now >= node.writable_until || unread))) {
         return;
     }
     for (const auto& by : node.left_out_by) {

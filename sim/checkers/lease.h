@@ -29,6 +29,7 @@ class Lease : public Checker {
     void on(const QuorumView& event) override;
     void on(const DaemonRuns& event) override;
     void on(const FilesWritable& event) override;
+    void on(const FileStatus& event) override;
 
   private:
     struct Exclusion {
@@ -44,6 +45,7 @@ class Lease : public Checker {
         bool had_device_vote = false;  // since its start
         Instant started_at{};
         Instant writable_until{};
+        std::optional<RingId> files_ring;  // that of totemd when cfsd last changed its status
         Instant jump_matters_until{};  // grants from before its clock jumped may last until then
     };
 

@@ -126,25 +126,39 @@ TEST(FileSides, TheHighestVersionDoesNotYieldToNodesThatHaveJustStarted) {
     }
 }
 
-TEST(PmxcfsModel, AQuorateNodeIsReadOnlyForAtMost15Seconds) {
-    for (const bool quorate : {true, false}) {
-        Findings findings;
-        FileLedger ledger(3, Votes{});
-        PmxcfsModel model(findings, ledger, 3);
-        ledger.on(FileStored{FileTale::at(0), {{1, 1}, {}}, 1});
-        QuorumView view;
-        view.where = FileTale::at(0);
-        view.quorate = quorate;
-        model.on(view);
-        cfs::Status status;
-        status.obstacle = cfs::Obstacle::kDeviceHalf;
-        model.on(FileStatus{FileTale::at(0), &status});
-        model.on(FileRead{{Instant{15s}, 0, 1}, 0, {}});
-        EXPECT_FALSE(findings.first());
-        model.on(FileRead{{Instant{17s}, 0, 1}, 0, {}});
-        EXPECT_EQ(findings.first() ? findings.first()->property : "",
-                  std::string(quorate ? "L20" : ""));
+// Whether it is too long that a node is read-only for `lasts` seconds, while it passes a token on
+// once in each `rotation`.
+bool is_worse_than_pmxcfs(bool quorate, int lasts, int rotation = 1, bool messages_pass = true) {
+    Findings findings;
+    FileLedger ledger(3, Votes{});
+    PmxcfsModel model(findings, ledger, 3, 1s);
+    ledger.on(FileStored{FileTale::at(0), {{1, 1}, {}}, 1});
+    QuorumView view;
+    view.quorate = quorate;
+    model.on(view);
+    cfs::Status status;
+    status.obstacle = cfs::Obstacle::kDeviceHalf;
+    model.on(FileStatus{{}, &status});
+    totem::OrfToken token;
+    token.seq = token.aru + (messages_pass ? 0U : 1U);
+    for (int second = rotation; second <= lasts; second += rotation) {
+        ++token.token_seq;
+        model.on(TokenSent{{Instant{second * 1s}, 0, 1}, &token});
     }
+    model.on(FileRead{{Instant{lasts * 1s}, 0, 1}, 0, {}});
+    return findings.first() && findings.first()->property == "L20";
+}
+
+TEST(PmxcfsModel, AQuorateNodeIsReadOnlyForAtMost15Seconds) {
+    EXPECT_FALSE(is_worse_than_pmxcfs(true, 15));
+    EXPECT_TRUE(is_worse_than_pmxcfs(true, 17));
+    EXPECT_FALSE(is_worse_than_pmxcfs(false, 17));
+}
+
+TEST(PmxcfsModel, OnlyTheTimeOfAWorkingRingCounts) {
+    EXPECT_FALSE(is_worse_than_pmxcfs(true, 17, 1, false));
+    EXPECT_FALSE(is_worse_than_pmxcfs(true, 45, 3));
+    EXPECT_TRUE(is_worse_than_pmxcfs(true, 51, 3));
 }
 
 TEST(FileOracle, SavingAWriteExcusesOnlyALossThatTheRulesAllow) {

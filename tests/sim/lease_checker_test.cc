@@ -68,6 +68,23 @@ TEST(LeaseChecker, APausedDaemonMustKnowAtItsFirstStepAndItsFilesAtOnce) {
     }
 }
 
+TEST(LeaseChecker, FilesWithoutALeaseAreExcusedOnlyUntilTheyReadOfTheRing) {
+    for (const bool read : {false, true}) {
+        LeftOut run;
+        const RingId alone{totem::NodeId{3}, 4};
+        const cfs::Status status;
+        run.checker.on(QuorumView{LeftOut::at(2, 1), true, false, alone, alone, 0b100, 1, 1});
+        run.checker.on(FilesWritable{LeftOut::at(2, 1), Instant::max()});
+        run.checker.on(FileStatus{LeftOut::at(2, 1), &status});
+        run.third_is_quorate(true);
+        if (read) {
+            run.checker.on(FileStatus{LeftOut::at(2, 2), &status});
+        }
+        run.checker.on(DaemonRuns{LeftOut::at(2, 6), false});
+        EXPECT_EQ(run.others_go_on(), read);
+    }
+}
+
 TEST(LeaseChecker, ExcusesOnlyClocksThatAreWrongEnoughAndJumpsThatAreRecent) {
     for (const int ppm : {99'000, 100'000}) {
         Options options = LeftOut::with_leases();
