@@ -41,6 +41,7 @@ class FileConflicts : public Checker {
             applies("S23", lost_majority(*ledger_))) {
             check(event, node.read_only_since);
         }
+        overridden_ &= has_met_all(event) ? ~mask_of(event.where.node) : overridden_;
     }
 
   private:
@@ -51,6 +52,18 @@ class FileConflicts : public Checker {
         cfs::Obstacle obstacle = cfs::Obstacle::kStarting;
         Instant read_only_since{};
     };
+
+    // In a regular epoch, with every node that has files.
+    [[nodiscard]] bool has_met_all(const FileStatus& event) const {
+        const NodeMask synced = mask_of_ids(event.status->synced);
+        bool all =
+            event.status->obstacle == cfs::Obstacle::kNone && !ledger_->overrides(event.where.node);
+        for (std::uint32_t node = 0; all && node < nodes_.size(); ++node) {
+            all = (synced & mask_of(node)) != 0 ||
+                  ledger_->replica(node).durable == FileLedger::kRoot;
+        }
+        return all;
+    }
 
     // A slow node may report a conflict that the others have ended `since`.
     void check(const FileStatus& event, Instant since) {
@@ -120,7 +133,7 @@ class FileConflicts : public Checker {
     const FileLedger* ledger_;
     std::vector<Node> nodes_;
     bool follows_quorum_;
-    NodeMask overridden_ = 0;  // at any time
+    NodeMask overridden_ = 0;  // since each last met all
 };
 
 }  // namespace sim

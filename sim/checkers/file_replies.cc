@@ -77,8 +77,19 @@ void FileReplies::on(const FilesFailed& event) {
 }
 
 void FileReplies::on(const FileVotes& event) {
-    may_diverge_ = may_diverge_ || event.asked || event.expected < event.total || event.two_node ||
-                   (event.config != nullptr && event.config->device_votes != 0);
+    may_diverge_ = may_diverge_ || event.asked || event.expected < event.total;
+}
+
+bool FileReplies::all_have_met() const {
+    for (std::uint32_t node = 0; node < replicas_.size(); ++node) {
+        const cfs::Status& status = replicas_[node].status;
+        if (status.obstacle != Obstacle::kNone || status.override_epoch ||
+            status.epoch != replicas_.front().status.epoch ||
+            status.synced.size() != replicas_.size() || ledger_->overrides(node)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void FileReplies::on(const FileStored& event) {
@@ -130,6 +141,7 @@ void FileReplies::check_status(const FileStatus& event) {
 }
 
 void FileReplies::on(const FileStatus& event) {
+    may_diverge_ = may_diverge_ || ledger_->overrides(event.where.node);
     check_status(event);
     Replica& replica = replicas_[event.where.node];
     const Obstacle obstacle = event.status->obstacle;
@@ -141,7 +153,7 @@ void FileReplies::on(const FileStatus& event) {
     if (obstacle == Obstacle::kNone) {
         replica.regular_epoch = event.status->override_epoch ? 0 : event.status->epoch;
         replica.regular_before_restart = 0;
-        replica.lost_quorum = false;
+        replica.lost_quorum = replica.full = false;
     }
     replica.lost_quorum = replica.lost_quorum || obstacle == Obstacle::kNoQuorum;
     if (replica.status.obstacle != event.status->obstacle) {
@@ -151,6 +163,7 @@ void FileReplies::on(const FileStatus& event) {
         replica.view_since = event.where.at;
     }
     replica.status = *event.status;
+    may_diverge_ = may_diverge_ && !all_have_met();
 }
 
 // Only a cfsd that runs has callers, so this is never asked of one that stands still.

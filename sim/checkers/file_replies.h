@@ -63,12 +63,14 @@ class FileReplies : public Checker {
         // `regular_epoch` of an earlier life, if it has since promised only in a device half.
         std::uint64_t regular_before_restart = 0;
         Instant woke_at{};
-        bool full = false;  // its disk has been, since it started
+        bool full = false;  // its disk has been, since it was last writable
         FilePlace shown;
         std::map<std::uint64_t, Request> requests;  // without a reply
     };
 
     [[nodiscard]] bool is_needed_in_half(std::uint32_t node) const;
+    // All replicas are writable in one regular epoch.
+    [[nodiscard]] bool all_have_met() const;
     void check_status(const FileStatus& event);
     void check_deadlines(const Where& where);
     void check_refusal(const FileAnswered& event, const Request& request);
@@ -78,7 +80,7 @@ class FileReplies : public Checker {
     Duration ring_timeout_;
     std::vector<Daemon> daemons_;
     std::vector<Replica> replicas_;
-    bool may_diverge_ = false;  // by an override or a disk that has forgotten
+    bool may_diverge_ = false;  // by an override or a disk that has forgotten, until all have met
 };
 
 }  // namespace sim

@@ -1,6 +1,7 @@
 // Q9: lowered expected votes outlast a reload that changes neither votes nor the node list.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <vector>
@@ -41,6 +42,7 @@ class LastingOverride : public Checker {
             violate(event.where, "Q9", "a reload of the same votes has ended the override");
         }
         node.view = event;
+        edited_ = edited_ && !all_agree();
     }
 
   private:
@@ -52,8 +54,21 @@ class LastingOverride : public Checker {
         QuorumView view;
         std::optional<Instant> reloaded_at;  // under lowered votes
     };
+
+    // All running nodes are in one ring, and expect the votes of one file.
+    [[nodiscard]] bool all_agree() const {
+        const auto first =
+            std::ranges::find_if(nodes_, [](const Node& node) { return node.config.has_value(); });
+        return std::ranges::all_of(nodes_, [&](const Node& node) {
+            return !node.config ||
+                   (node.config->same_votes(*first->config) && !node.view.synchronising &&
+                    node.view.members == node.config->listed &&
+                    node.view.expected == node.config->total());
+        });
+    }
+
     std::vector<Node> nodes_;
-    bool edited_ = false;  // the votes of some node's file have changed
+    bool edited_ = false;  // the votes of some node's file have changed since all agreed
 };
 
 }  // namespace sim

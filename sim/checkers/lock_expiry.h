@@ -24,7 +24,7 @@ class LockExpiry : public Checker {
     using Checker::on;
     void on(const FaultChanged& event) override {
         if (const auto* const jump = event.fault->as<fault::ClockJump>(); jump && event.begins) {
-            jumps_ += jump->by;
+            jumps_.emplace(event.where.at, jump->by);
         }
     }
     void on(const FilesStarted& event) override {
@@ -59,7 +59,7 @@ class LockExpiry : public Checker {
             return;
         }
         versions_.try_emplace(record.outcome.version, event.where.at);
-        if (request != nullptr && age(*request, event.where.at) + jumps_ < kLifetime * 10 / 11) {
+        if (request != nullptr && age_with_jumps(*request, event.where.at) < kLifetime * 10 / 11) {
             violate(event.where, "S12",
                     record.subject + " expired after " + text(age(*request, event.where.at)));
         }
@@ -105,11 +105,19 @@ class LockExpiry : public Checker {
         return now - (found == versions_.end() ? Instant{} : found->second);
     }
 
+    [[nodiscard]] Duration age_with_jumps(const cfs::RequestUnlock& request, Instant now) const {
+        Duration sum = age(request, now);
+        for (auto jump = jumps_.lower_bound(now - sum); jump != jumps_.end(); ++jump) {
+            sum += jump->second;
+        }
+        return sum;
+    }
+
     const FileLedger* ledger_;
     std::vector<Node> nodes_;
     std::map<std::uint64_t, Instant> versions_;  // of the tree, and when each was first reached
     std::map<std::pair<cfs::Inode, std::uint64_t>, std::uint32_t> requests_;  // for expired locks
-    Duration jumps_{};                                                        // of all clocks
+    std::multimap<Instant, Duration> jumps_;                                  // of all clocks
 };
 
 }  // namespace sim

@@ -1,6 +1,7 @@
 // Q9: a node that has reloaded a file with more votes comes to expect them, whatever happens to its
 // ring meanwhile. Its command waits only for clients' messages that are partly sent, so it has
-// the time of three round trips of theirs in a settled ring. It runs until the votes are lowered.
+// the time of three round trips of theirs in a settled ring. Once votes have been lowered,
+// it judges again when all nodes have had that time, and expect the votes of one file.
 #pragma once
 
 #include <cstdint>
@@ -24,20 +25,21 @@ class RaisedVotes : public Checker {
     using Checker::on;
     void on(const QuorumInput& event) override {
         if (event.kind == QuorumInput::Kind::kOverride) {
-            retire();
+            suspend();
         }
     }
     void on(const ConfigLoaded& event) override {
         if (event.config.total() < std::exchange(total_, event.config.total())) {
-            retire();
+            suspend();
         }
         Node& node = nodes_[event.where.node];
-        node = {node.view, event.reload ? total_ : 0};
+        node = {node.view, total_, event.reload ? total_ : 0};
+        listed_ = event.config.listed;
     }
     // A quorate node that joins may bring the votes of an older file.
     void on(const Configured& event) override {
         Node& node = nodes_[event.where.node];
-        node = {node.view, event.joined != 0 ? 0 : node.due};
+        node = {node.view, node.loaded, event.joined != 0 ? 0 : node.due};
     }
     void on(const QuorumView& event) override { nodes_[event.where.node].view = event; }
     void on(const GroupSaid& event) override {
@@ -52,7 +54,9 @@ class RaisedVotes : public Checker {
             return;
         }
         node.message.reset();
-        if (++node.round_trips >= 3 && node.view.expected < node.due) {
+        ++node.round_trips;
+        lowered_ = lowered_ && !all_agree();
+        if (!lowered_ && node.round_trips >= kRoundTrips && node.view.expected < node.due) {
             violate(event.at.where, "Q9",
                     "still expects " + std::to_string(node.view.expected) +
                         " votes after it has reloaded a file with " + std::to_string(node.due));
@@ -60,13 +64,35 @@ class RaisedVotes : public Checker {
     }
 
   private:
+    static constexpr int kRoundTrips = 3;
+
     struct Node {
         QuorumView view;
+        std::uint32_t loaded = 0;  // the votes of its file
         std::uint32_t due = 0;
         std::optional<std::uint64_t> message{};  // on its round trip
         int round_trips = 0;                     // since the reload, in this ring
     };
 
+    void suspend() {
+        lowered_ = true;
+        for (Node& node : nodes_) {
+            node = {node.view, node.loaded};
+        }
+    }
+    [[nodiscard]] bool all_agree() const {
+        bool agree = true;
+        for (std::uint32_t index = 0; agree && index < nodes_.size(); ++index) {
+            const Node& node = nodes_[index];
+            agree = (listed_ & mask_of(index)) == 0 ||
+                    (node.round_trips >= kRoundTrips && node.view.members == listed_ &&
+                     node.loaded == total_ && node.view.expected == total_);
+        }
+        return agree;
+    }
+
+    bool lowered_ = false;
+    NodeMask listed_ = 0;
     std::uint32_t total_;  // of the file that was loaded last
     std::vector<Node> nodes_;
 };

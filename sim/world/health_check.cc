@@ -80,7 +80,8 @@ bool may_be_held_down(const Options& options, const health::Finding& finding) {
     constexpr std::array kOfPaths{Cause::kInterfaceDown, Cause::kNetworkCut, Cause::kOneWay,
                                   Cause::kLoss,          Cause::kLatency,    Cause::kNoMulticast,
                                   Cause::kLastNetwork};
-    return options.networks.count > 1 && options.duration - options.whole_at < kHoldDownMax &&
+    return (options.networks.count > 1 || !options.lasting_cuts.empty()) &&
+           options.duration - options.whole_at < kHoldDownMax &&
            std::ranges::count(kOfPaths, finding.cause) != 0;
 }
 
@@ -104,10 +105,16 @@ std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& 
         return std::nullopt;
     }
     const ClusterConfig& config = host.stack()->config();
-    if (facts.votes.two_node || config.version != 1 || config.device_votes != 0 ||
+    const auto has_other_votes = [&config](const health::NodeFacts& node) {
+        const NodeMask self = mask_of_ids({&node.id, 1});
+        return node.votes != config.votes_of(self) || (config.listed & self) == 0;
+    };
+    if (facts.votes.two_node || std::ranges::any_of(facts.nodes, has_other_votes) ||
         host.stack()->highest_expected() != config.total()) {
         return std::nullopt;
     }
+    const bool device_votes =
+        std::ranges::count(facts.nodes, health::Device::kVotes, &health::NodeFacts::device) != 0;
     // A cfsd that has died counts until its leave is delivered.
     NodeMask working = 0;
     for (const NodeId id : facts.members()) {
@@ -118,8 +125,11 @@ std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& 
     }
     for (const NodeId id : facts.members()) {
         const NodeMask rest = working & ~mask_of_ids({&id, 1});
-        const std::uint32_t tie = count_of(rest & mask_of(host.stack()->tie_break()));
-        if (2 * config.votes_of(rest) + tie <= config.total() &&
+        const bool tie =
+            config.device_votes == 0 && (rest & mask_of(host.stack()->tie_break())) != 0;
+        const std::uint32_t votes =
+            config.votes_of(rest) + (device_votes ? config.device_votes : 0);
+        if (2 * votes + (tie ? 1 : 0) <= config.total() &&
             outlook_without(facts, id).result == health::Outlook::Result::kSafe) {
             return id;
         }
@@ -249,7 +259,7 @@ void HealthCheck::on(const Settled& event) {
         }
     }
     if (!std::ranges::all_of(members, [this](std::uint32_t node) { return works(node); }) ||
-        !applies("D2", options_->lasting_cuts.empty() ? nullptr : "a recent partial partition")) {
+        !applies("D2")) {
         return;
     }
     const bool recovering = std::ranges::any_of(members, [this](std::uint32_t node) {

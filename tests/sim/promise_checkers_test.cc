@@ -329,6 +329,21 @@ TEST(LockExpiry, ALockLastsTwoMinutesAndNoLonger) {
     EXPECT_EQ(verdict(160s, false), "S12");
 }
 
+TEST(LockExpiry, OnlyAJumpOfAClockDuringItsLifeShortensIt) {
+    for (const bool during : {false, true}) {
+        Cluster cluster;
+        cluster.check_files<LockExpiry>();
+        cluster.begin(fault::ClockJump{0b001, during ? 0s : 30s});
+        cluster.ask(0);
+        cluster.apply(0);
+        cluster.begin(fault::ClockJump{0b001, during ? 30s : 0s});
+        cluster.wait(100s);
+        cluster.ask(1, cfs::RequestUnlock{cfs::Inode{7}, 1});
+        cluster.apply(0, kUnlock);
+        EXPECT_EQ(cluster.verdict(), during ? "" : "S12");
+    }
+}
+
 TEST(LockExpiry, OnlyTheTransferThatBringsALockRestartsItsTime) {
     for (const bool had_the_lock : {false, true}) {
         Cluster cluster;
