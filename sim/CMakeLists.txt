@@ -60,6 +60,7 @@ sim_hide(sim_machines checkers ${runner_folders})
 
 quorate_shell(sim_checkers
     checkers/backlog_timing.cc checkers/premises.cc checkers/quarantine.cc
+    checkers/recovery.cc checkers/sound_majorities.cc
     checkers/components.cc checkers/configurations.cc checkers/expected_votes.cc checkers/failover.cc
     checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc
     checkers/file_model.cc checkers/file_sides.cc checkers/groups.cc checkers/message_order.cc

@@ -5,10 +5,12 @@
 #include <string>
 #include <utility>
 
+#include "sim/model/quorum_rules.h"
+
 namespace sim {
 
 Components::Components(Findings& findings, const Options& options)
-    : Checker("components", findings),
+    : Conditional("components", findings),
       options_(options),
       nodes_(options.nodes),
       graph_(graph_with(options.nodes, {})),
@@ -64,12 +66,24 @@ void Components::on(const ContactChanged& event) {
     // Faults that follow each other faster than rings form can end in a quarantine (L23).
     if (event.kind == totem::TraceKind::kWithdrawn && event.value != 0 &&
         since_ == Since::kAnything && disturbed_at_ > settled_until_) {
-        retire();
+        suspend();
     }
 }
 
 bool Components::majority(NodeMask nodes) const {
-    return options_.two_node || 2 * options_.votes.of_all(nodes) > options_.votes_of_all();
+    return options_.two_node || 2 * options_.votes.of_all(nodes) >
+                                    options_.votes_of_all() + options_.quorum.device_votes;
+}
+
+bool Components::may_have_quorum(NodeMask nodes) const {
+    const ClusterConfig file = first_config(options_);
+    const std::uint32_t tie = breaks_ties(options_, file) ? 1 : 0;
+    return majority(nodes) || file.votes_of(nodes) + file.device_votes + tie > file.total() / 2;
+}
+
+void Components::on_resume(Instant now) {
+    since_ = Since::kAnything;
+    disturbed_at_ = now;
 }
 
 bool Components::needed_relay(std::uint32_t node) const {
@@ -87,7 +101,7 @@ void Components::check_quick_exclusion(const Where& where) {
     const Node& node = nodes_[where.node];
     const NodeMask rest = components_[where.node];
     if (applies("L25", needed_relay(where.node) ? "a member behind a relay" : nullptr) &&
-        !majority(rest)) {
+        !may_have_quorum(rest)) {
         violate(where, "L25", "excludes quickly, although " + members_text(rest) + " lack quorum");
     } else if ((node.members & ~rest & ~node.flapping) == 0) {
         violate(where, "L25", "excludes quickly, although all silent members flap");
@@ -116,7 +130,8 @@ void Components::on(const Configured& event) {
 void Components::on(const QuorumView& event) {
     advance(event.where.at);
     const bool was_quorate = std::exchange(nodes_[event.where.node].quorate, event.quorate);
-    if (was_quorate && !event.quorate && too_early(event.where.at)) {
+    if (was_quorate && !event.quorate && too_early(event.where.at) &&
+        majority(nodes_[event.where.node].members)) {
         violate(event.where, "L11",
                 "gave up quorum for a stall of less than 0.8 of " +
                     text(Duration{options_.networks.detection}));
@@ -134,7 +149,7 @@ void Components::follow_change(Instant at) {
     const bool booting = at < Instant{std::chrono::milliseconds{500}};
     const NodeMask running = booting ? all_nodes(options_.nodes) : alive_ & ~paused_;
     if ((unmet_ & alive_) != 0 && has_one_way_link(graph_) && !connects(graph_, running)) {
-        retire();
+        suspend();
     }
     settled_until_ = since_ == Since::kNothing ? at : settled_until_;
     components_ = components_of(graph_, alive_ & ~paused_);
@@ -191,7 +206,7 @@ void Components::advance(Instant now) {
     }
     const Duration bound =
         since_ == Since::kSplit && !deaf_ ? exclusion_bound(options_) : formation_bound_;
-    if (since_ != Since::kNothing && !changed_at_ && now > disturbed_at_ + bound) {
+    if (!suspended() && since_ != Since::kNothing && !changed_at_ && now > disturbed_at_ + bound) {
         check_settled(now);
     }
 }

@@ -1,18 +1,18 @@
 // L7, L10, L11 and L25: the rings follow the connected components of the two-way links, in time,
-// and for no other reason. It runs while nothing but cuts, pauses and crashes happen.
+// and for no other reason. It judges while nothing but cuts, pauses and crashes happen.
 #pragma once
 
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "sim/checkers/conditional.h"
 #include "sim/model/graph.h"
 #include "sim/model/options.h"
-#include "sim/trace/checker.h"
 
 namespace sim {
 
-class Components : public Checker {
+class Components : public Conditional {
   public:
     Components(Findings& findings, const Options& options);
 
@@ -42,6 +42,7 @@ class Components : public Checker {
         bool quorate = false;
     };
 
+    void on_resume(Instant now) override;
     // Takes in the changes before `now`, and checks the deadline.
     void advance(Instant now);
     void follow_change(Instant at);
@@ -49,7 +50,9 @@ class Components : public Checker {
     void check_quick_exclusion(const Where& where);
     // Before the last change, it reached a member only through others.
     [[nodiscard]] bool needed_relay(std::uint32_t node) const;
+    // They need neither a quorum device nor a tie-breaker.
     [[nodiscard]] bool majority(NodeMask nodes) const;
+    [[nodiscard]] bool may_have_quorum(NodeMask nodes) const;
     [[nodiscard]] bool running(std::uint32_t node) const { return components_[node] != 0; }
     // Nobody may be excluded, or lose quorum, yet.
     [[nodiscard]] bool too_early(Instant now) const;

@@ -37,7 +37,7 @@ Duration longest_stall(const Options& options) {
 }  // namespace
 
 Failover::Failover(Findings& findings, const Options& options)
-    : Checker("failover", findings),
+    : Conditional("failover", findings),
       loss_memory_(kRoundsOfLoss * contact_unit(options)),
       hop_max_(longest_hop(options)),
       rotation_least_((options.latency.least + options.latency.scale) * options.nodes),
@@ -55,8 +55,18 @@ Failover::Failover(Findings& findings, const Options& options)
 }
 
 bool Failover::is_steady(Instant now) const {
-    return in_whole_ring_ == all_nodes(state_.nodes) && now >= formed_at_ + kSettling &&
-           pairs_work_from_ && now >= *pairs_work_from_;
+    return !suspended() && in_whole_ring_ == all_nodes(state_.nodes) &&
+           now >= formed_at_ + kSettling && pairs_work_from_ && now >= *pairs_work_from_;
+}
+
+// The nodes may remember losses on any path.
+void Failover::on_resume(Instant now) {
+    pairs_work_from_ = pairs_work_from_ ? std::optional(now + formation_) : std::nullopt;
+    all_clean_since_ = all_clean_since_ ? std::optional(now) : std::nullopt;
+    for (const Direction path : all_directions(state_.networks, state_.nodes)) {
+        clean_since_[path] = std::max(clean_since_[path], now);
+    }
+    pairs_clean_since_ = each_pair_clean_since();
 }
 
 void Failover::on(const Started& event) {
@@ -75,6 +85,9 @@ void Failover::on(const NetworksChanged& event) {
         all_directions(state_.networks, state_.nodes),
         [this](Direction one) { return state_.paths[one] == PathCondition::kClean; });
     all_clean_since_ = clean ? std::optional(now) : std::nullopt;
+    if (!clean && is_steady(now)) {
+        applies("N1");
+    }
     for (const Direction pair : all_directions(1, state_.nodes)) {
         std::optional<Instant>& until = unclean_until_[pair];
         until = state_.best(pair.from, pair.to) == PathCondition::kClean
@@ -132,6 +145,9 @@ void Failover::on(const StateChanged& event) {
 }
 
 void Failover::on(const TokenArrived& event) {
+    if (suspended()) {
+        return;
+    }
     const auto token = totem::decode_orf_token(event.frame);
     Node& node = nodes_[event.where.node];
     if (token && token->ring == last_token_.ring && token->token_seq == last_token_.token_seq &&

@@ -1,17 +1,17 @@
 // N1, N2, N3 and N8: while each pair of nodes has a working path, the ring does not notice what
-// happens to the other paths. It runs while only networks fail, or nodes crash.
+// happens to the other paths. It judges while only networks fail, or nodes crash.
 #pragma once
 
 #include <array>
 #include <optional>
 #include <vector>
 
+#include "sim/checkers/conditional.h"
 #include "sim/model/options.h"
-#include "sim/trace/checker.h"
 
 namespace sim {
 
-class Failover : public Checker {
+class Failover : public Conditional {
   public:
     Failover(Findings& findings, const Options& options);
 
@@ -33,6 +33,7 @@ class Failover : public Checker {
         Duration hop{};        // what the last token took to get here
     };
 
+    void on_resume(Instant now) override;
     // The ring of all nodes has stood for a while, and each pair has had a working path since.
     [[nodiscard]] bool is_steady(Instant now) const;
     void check_request(const TokenSent& event, Seq seq);

@@ -27,7 +27,7 @@ bool is_out(PathCondition condition) { return condition >= PathCondition::kDead;
 }  // namespace
 
 PathHealth::PathHealth(Findings& findings, const Options& options)
-    : Checker("path-health", findings),
+    : Conditional("path-health", findings),
       token_(options.ring.token),
       latency_(options.latency.least),
       detection_(std::max<Duration>(token_ / 2, kDetectionLeast)),
@@ -78,6 +78,17 @@ void PathHealth::on(const Started& event) {
 void PathHealth::on(const Failed& event) {
     down_ |= mask_of(event.where.node);
     follow_pairs(event.where.at);
+}
+
+// The nodes may have seen any path fail, and hold it down for the longest time.
+void PathHealth::on_resume(Instant now) {
+    for (const Direction path : directions_) {
+        history_[path].outages += kHoldDownDoublings + 1;
+        history_[path].detached_until = now;
+    }
+    on_backup_.clear();
+    pairs_work_since_.reset();
+    follow_pairs(now);
 }
 
 void PathHealth::follow_pairs(Instant now) {
@@ -258,6 +269,9 @@ void PathHealth::check_priority(const DatagramSent& event) {
 }
 
 void PathHealth::on(const DatagramSent& event) {
+    if (suspended()) {
+        return;
+    }
     const Instant now = event.where.at;
     const std::uint32_t node = event.where.node;
     if (event.kind == totem::FrameType::kOrfToken && (passing_token_ & mask_of(node)) != 0) {
@@ -288,7 +302,7 @@ void PathHealth::on(const DatagramSent& event) {
 
 void PathHealth::check_deadlines(Instant now) {
     next_check_ = now + kCheckEvery;
-    if (!pairs_work_since_) {
+    if (!pairs_work_since_ || suspended()) {
         return;
     }
     for (const Direction path : directions_) {

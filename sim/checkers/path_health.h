@@ -1,5 +1,5 @@
 // N4, N5, N6 and N14: what nodes report about their paths, and which ones they use, agrees with
-// what the networks really do. It runs while only networks fail, or nodes crash.
+// what the networks really do. It judges while only networks fail, or nodes crash.
 #pragma once
 
 #include <optional>
@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include "sim/checkers/conditional.h"
 #include "sim/model/options.h"
-#include "sim/trace/checker.h"
 
 namespace sim {
 
-class PathHealth : public Checker {
+class PathHealth : public Conditional {
   public:
     PathHealth(Findings& findings, const Options& options);
 
@@ -51,6 +51,7 @@ class PathHealth : public Checker {
         std::optional<Instant> doubted_at;  // two rounds in a row were late
     };
 
+    void on_resume(Instant now) override;
     void change(Instant now, Direction path, PathCondition next);
     void restart(Instant now, std::uint32_t node, NetworkMask networks);
     void take_report(const Where& where, Direction path, Report& report, totem::link::Fault fault);

@@ -10,6 +10,7 @@
 #include "sim/checkers/path_use.h"
 #include "sim/checkers/quarantine.h"
 #include "sim/checkers/raised_votes.h"
+#include "sim/checkers/recovery.h"
 #include "sim/checkers/service.h"
 #include "sim/checkers/slow_line.h"
 #include "sim/model/profile.h"
@@ -21,23 +22,60 @@ namespace {
 
 using CoversFault = bool (*)(const Fault&);
 
-// Retires a checker when a fault begins that its promise does not cover.
+// The checkers know only the first corosync.conf.
+bool changes_file(const Fault& fault) {
+    return fault.is<fault::AddNode, fault::RemoveNode, fault::SetVotes, fault::EditOptions,
+                    fault::EditByHand, fault::Sleep, fault::Restore, fault::SetDevice,
+                    fault::CmapExpected, fault::QuorumtoolVotes>();
+}
+
+// Suspends a checker when a fault begins that its promise does not cover, and resumes it once the
+// cluster has got over all such faults.
 class Premise : public Checker {
   public:
-    Premise(Findings& findings, Checker& checker, CoversFault covers)
-        : Checker("premise", findings), checker_(&checker), covers_(covers) {}
+    Premise(Findings& findings, const Options& options, Conditional& checker, CoversFault covers)
+        : Checker("premise", findings),
+          checker_(&checker),
+          covers_(covers),
+          recovery_(options),
+          heal_at_(options.heal_at) {}
 
     using Checker::on;
     void on(const FaultChanged& event) override {
-        if (!covers_(*event.fault)) {
+        if (covers_(*event.fault)) {
+            return;
+        }
+        recovery_.on(event);
+        checker_->suspend();
+        if (changes_file(*event.fault)) {
             checker_->retire();
+            retire();
+        }
+    }
+    void on(const Started& event) override { recovery_.on(event); }
+    void on(const Failed& event) override { recovery_.on(event); }
+    void on(const StateChanged& event) override { recovery_.on(event); }
+    void on(const Configured& event) override { recovery_.on(event); }
+    void on(const ContactChanged& event) override { recovery_.on(event); }
+    void on(const QuorumView& event) override { recovery_.on(event); }
+    void on(const Woke& event) override {
+        const Instant now = event.where.at;
+        if (checker_->suspended() && now >= heal_at_) {  // the world checks its own phases
+            checker_->retire();
+            retire();
+        } else if (checker_->suspended() && recovery_.is_complete(now)) {
+            checker_->resume(now);
         }
     }
 
   private:
-    Checker* checker_;
+    Conditional* checker_;
     CoversFault covers_;
+    Recovery recovery_;
+    Instant heal_at_;
 };
+
+bool is_any(const Fault& /*fault*/) { return true; }
 
 // The load delays no heartbeat.
 bool is_light_load(const Fault& fault) {
@@ -103,14 +141,14 @@ bool has_fixed_votes(const QuorumOptions& quorum) {
 }  // namespace
 
 void add_conditional_checkers(Recorder& recorder, const Options& options) {
-    const auto limit = [&recorder](Checker& checker, CoversFault covers) {
-        recorder.add_checker<Premise>(checker, covers);
+    const auto limit = [&](Conditional& checker, CoversFault covers) {
+        recorder.add_checker<Premise>(options, checker, covers);
     };
     if (options.usual_cluster) {
         limit(recorder.add_checker<SlowLineService>(), is_return_behind_line);
     }
     if (has_promises(options)) {
-        recorder.add_checker<Service>(options);
+        limit(recorder.add_checker<Service>(options), is_any);
     }
     if (has_promises(options) && options.networks.count > 1) {
         recorder.add_checker<PathUse>(options);
@@ -134,7 +172,7 @@ void add_conditional_checkers(Recorder& recorder, const Options& options) {
         limit(recorder.add_checker<Failover>(options), hits_only_paths);
         limit(recorder.add_checker<PathHealth>(options), hits_only_paths);
     }
-    if (has_fixed_votes(quorum) && quorum.device_votes == 0 && !quorum.tie_breaker.on()) {
+    if (has_fixed_votes(quorum)) {
         limit(recorder.add_checker<Components>(options), is_clean_silence);
     }
 }

@@ -49,9 +49,11 @@ NodeMask made_sick_by(const Options& options, const Fault& fault) {
 }  // namespace
 
 Quarantine::Quarantine(Findings& findings, const Options& options)
-    : Checker("quarantine", findings),
+    : Conditional("quarantine", findings),
       options_(options),
       nodes_(options.nodes),
+      recovery_(options),
+      majorities_(options),
       sound_(all_nodes(options.nodes)),
       writers_(options.files.on ? sound_ & ~options.files.readers : 0) {}
 
@@ -69,7 +71,10 @@ void Quarantine::on(const FaultChanged& event) {
         founded_ = false;
     }
     sound_ &= ~sick;
-    troubles_ += event.begins ? 1 : -1;
+    recovery_.on(event);
+    if (event.begins) {
+        majorities_.add(*event.fault);
+    }
     changed_at_ = event.where.at;
     const auto* const loss = event.fault->as<fault::Loss>();
     heavy_loss_ = event.begins && loss != nullptr && loss->per_mille >= kHeavyLossPerMille &&
@@ -77,62 +82,95 @@ void Quarantine::on(const FaultChanged& event) {
 }
 
 void Quarantine::on(const ContactChanged& event) {
+    recovery_.on(event);
     if (event.kind != totem::TraceKind::kWithdrawn || event.where.at >= Instant{options_.heal_at}) {
         return;
     }
     const NodeMask peer = mask_of_ids({&event.peer, 1});
-    NodeMask& quarantines = nodes_[event.where.node].quarantines;
-    quarantines = event.value != 0 ? quarantines | peer : quarantines & ~peer;
     if (event.value == 0) {
         applies("L23");
     } else if (applies("L21") && (peer & sound_) != 0) {
         violate(event.where, "L21",
-                "quarantines " + members_text(peer) + ", whose line has never failed");
+                "quarantines " + members_text(peer) + ", whose line has not failed");
     }
 }
 
 void Quarantine::on(const StateChanged& event) {
+    recovery_.on(event);
     if (event.to != totem::State::kOperational) {
-        nodes_[event.where.node].members = 0;
         on(Woke{event.where});
     }
 }
 
-void Quarantine::on(const Configured& event) {
-    if (event.regular) {
-        nodes_[event.where.node].members = event.members;
-    }
+void Quarantine::on(const FileStatus& event) {
+    const cfs::Status& status = *event.status;
+    nodes_[event.where.node].has_all = status.obstacle == cfs::Obstacle::kNone &&
+                                       !status.override_epoch &&
+                                       status.synced.size() == nodes_.size();
 }
 
+// A write counts only if it could have come too late.
 void Quarantine::on(const FileAnswered& event) {
-    if (event.refusal == cfs::Refusal::kNone && event.outcome.error == cfs::Errno::kOk) {
-        founded_ = true;
-        applies("L22", in_sound_majority(event.where.node) ? nullptr : "no sound majority's node");
-        nodes_[event.where.node].wrote_at = event.where.at;
+    if (event.refusal != cfs::Refusal::kNone || event.outcome.error != cfs::Errno::kOk) {
+        return;
     }
+    Node& node = nodes_[event.where.node];
+    const Instant now = event.where.at;
+    if (now > Instant{kSoundGapMax} && now < Instant{options_.heal_at}) {
+        const bool judged = founded_ && majorities_.include(event.where.node) &&
+                            now - node.judged_from > kSoundGapMax;
+        applies("L22", judged ? nullptr : "no sound majority's node");
+    }
+    founded_ = true;
+    node.wrote_at = now;
 }
 
 void Quarantine::on(const Woke& event) {
     if (event.where.at >= Instant{options_.heal_at}) {  // the world checks its own phases
         return;
     }
+    if (sound_ != all_nodes(options_.nodes) && has_recovered(event.where.at)) {
+        forget_faults(event.where.at);
+    }
     check_writes(event.where);
     check_ended(event.where);
     check_heavy_loss(event.where);
 }
 
-bool Quarantine::in_sound_majority(std::uint32_t node) const {
-    return (sound_ & mask_of(node)) != 0 &&
-           2 * options_.votes.of_all(sound_) >
-               options_.votes_of_all() + options_.quorum.device_votes;
+void Quarantine::on_resume(Instant now) {
+    for (Node& node : nodes_) {
+        node.judged_from = now;
+    }
 }
 
-Duration Quarantine::ring_time() const {
+bool Quarantine::has_recovered(Instant now) const {
+    bool recovered = recovery_.is_complete(now);
+    for (std::uint32_t index = 0; recovered && options_.files.on && index < nodes_.size();
+         ++index) {
+        const Node& node = nodes_[index];
+        recovered =
+            node.has_all && (node.wrote_at > changed_at_ || (writers_ & mask_of(index)) == 0);
+    }
+    return recovered;
+}
+
+// Of several majorities, only one had to write.
+void Quarantine::forget_faults(Instant now) {
+    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
+        if (majorities_.sets().size() != 1 || !majorities_.include(index)) {
+            nodes_[index].judged_from = now;
+        }
+    }
+    sound_ = all_nodes(options_.nodes);
+    majorities_.reset();
+}
+
+Duration Quarantine::ring_time(NodeMask nodes) const {
     Duration rotation{};
-    for (NodeMask rest = sound_; rest != 0;) {
+    for (NodeMask rest = nodes; rest != 0;) {
         const NodeMask from = rest & ~(rest - 1);
         rest &= ~from;
-        const NodeMask later = rest != 0 ? rest : sound_;
+        const NodeMask later = rest != 0 ? rest : nodes;
         const NodeMask to = later & ~(later - 1);
         for (const fault::Latency& line : long_lines_) {
             const bool taken = (line.paths.from & from) != 0 && (line.paths.to & to) != 0;
@@ -142,20 +180,37 @@ Duration Quarantine::ring_time() const {
     return kRotationsOfANewRing * rotation;
 }
 
-void Quarantine::check_writes(const Where& where) {
-    const Duration gap = where.at - nodes_[where.node].wrote_at;
-    const bool writes = founded_ && (writers_ & mask_of(where.node)) != 0;
-    if (gap > kSoundGapMax && writes && in_sound_majority(where.node) &&
-        gap > kSoundGapMax + ring_time()) {
-        violate(where, "L22",
-                "has not written for " + text(gap) + ", although " + members_text(sound_) +
-                    " are sound");
+Duration Quarantine::gap(std::uint32_t node, Instant now) const {
+    const Instant since = std::max(nodes_[node].wrote_at, nodes_[node].judged_from);
+    return founded_ && (writers_ & mask_of(node)) != 0 ? now - since : Duration{};
+}
+
+bool Quarantine::all_write(NodeMask nodes, Instant now) const {
+    Duration longest{};
+    for (std::uint32_t node = 0; node < nodes_.size(); ++node) {
+        longest = (nodes & mask_of(node)) != 0 ? std::max(longest, gap(node, now)) : longest;
     }
+    return longest <= kSoundGapMax || longest <= kSoundGapMax + ring_time(nodes);
+}
+
+void Quarantine::check_writes(const Where& where) {
+    const Duration waited = gap(where.node, where.at);
+    const auto writes = [&](NodeMask nodes) { return all_write(nodes, where.at); };
+    if (waited <= kSoundGapMax || !majorities_.include(where.node) ||
+        std::ranges::any_of(majorities_.sets(), writes)) {
+        return;
+    }
+    const NodeMask own = *std::ranges::find_if(
+        majorities_.sets(), [&](NodeMask nodes) { return (nodes & mask_of(where.node)) != 0; });
+    violate(where, "L22",
+            "has not written for " + text(waited) + ", although " + members_text(own) +
+                " have stayed in contact, and no other majority writes");
 }
 
 void Quarantine::check_ended(const Where& where) {
-    const NodeMask quarantines = nodes_[where.node].quarantines;
-    if (quarantines != 0 && troubles_ == 0 && where.at > changed_at_ + kQuarantineEndsWithin) {
+    const NodeMask quarantines = recovery_.quarantined_by(where.node);
+    if (quarantines != 0 && !recovery_.faults_last() &&
+        where.at > changed_at_ + kQuarantineEndsWithin) {
         violate(where, "L23",
                 "still quarantines " + members_text(quarantines) + ", " +
                     text(where.at - changed_at_) + " after the repair");
@@ -164,8 +219,9 @@ void Quarantine::check_ended(const Where& where) {
 
 void Quarantine::check_heavy_loss(const Where& where) {
     if (heavy_loss_ && options_.networks.detection.count() != 0 &&
-        where.at > changed_at_ + heavy_loss_bound(options_) && in_sound_majority(where.node) &&
-        applies("L24") && nodes_[where.node].members != sound_) {
+        where.at > changed_at_ + heavy_loss_bound(options_) &&
+        (sound_ & mask_of(where.node)) != 0 && majorities_.is_majority(sound_) && applies("L24") &&
+        recovery_.members(where.node) != sound_) {
         miss(where, "L24",
              "has no settled ring of " + members_text(sound_) + " after " +
                  text(where.at - changed_at_) + " of heavy loss");

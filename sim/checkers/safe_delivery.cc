@@ -48,6 +48,9 @@ void SafeDelivery::check_held(const Delivered& event, const Ledger::Ring& ring,
 void SafeDelivery::note_promise(const Delivered& event, Seq base) {
     Ring& ring = rings_[event.ring];
     const std::uint32_t index = event.seq - base - 1;
+    if (ring.promises.empty()) {
+        applies("E7");  // once for each ring
+    }
     if (ring.promises.size() <= index) {
         ring.promises.resize(std::size_t{index} + 1);
     }

@@ -16,6 +16,7 @@ class Seal : public Checker {
     using Checker::on;
     void on(const FrameOpened& event) override {
         if (!event.accepted) {
+            applies(event.damaged ? "C1" : "C3");
             return;
         }
         if (event.damaged) {

@@ -28,7 +28,7 @@ bool has_slow_member(const Schedule& faults, const Options& options) {
 }  // namespace
 
 Service::Service(Findings& findings, const Options& options)
-    : Checker("service", findings),
+    : Conditional("service", findings),
       options_(options),
       usual_(usual_write(options)),
       nodes_(options.nodes),
@@ -62,8 +62,14 @@ void Service::on(const FaultChanged& event) {
 void Service::on(const ContactChanged& event) {
     if (event.kind == totem::TraceKind::kWithdrawn && event.value != 0 && !transition_.pause &&
         served_at(event.where.at) == 0) {
-        retire();
+        suspend();
     }
+}
+
+// As after several changes at once.
+void Service::on_resume(Instant now) {
+    changed_at_ = now;
+    began_ = ended_ = true;
 }
 
 // Contact with a node that has come back twice may count as flapping, for ten detection times. Only
@@ -101,7 +107,7 @@ bool Service::exceeds(Duration took, Duration limit) {
 
 void Service::follow_change(Instant at) {
     const char* const excuse = std::exchange(late_, false) ? "chance" : nullptr;
-    if (lossy_) {
+    if (lossy_ && !suspended()) {
         applies("L19", excuse);
     }
     lossy_ = std::ranges::any_of(faults_, &Fault::is<fault::Loss>);
@@ -117,6 +123,9 @@ void Service::follow_change(Instant at) {
     const bool begins = !ended_ && at >= steady_at_;
     transition_ = begins ? next.begin : Transition{std::nullopt, recovery_bound(options_)};
     transition_ = ends ? promise_.end : transition_;
+    if (begins && next.served != all_nodes(options_.nodes)) {
+        applies("L15", transition_.pause ? nullptr : "a fault without a promise");
+    }
     note_returns(at);
     steady_at_ = std::max(ends ? at : steady_at_, at + transition_.lasts);
     expect_service(next.served);

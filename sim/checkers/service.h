@@ -10,13 +10,13 @@
 #include <string>
 #include <vector>
 
+#include "sim/checkers/conditional.h"
 #include "sim/model/promise.h"
-#include "sim/trace/checker.h"
 #include "sim/trace/promise_record.h"
 
 namespace sim {
 
-class Service : public Checker {
+class Service : public Conditional {
   public:
     Service(Findings& findings, const Options& options);
 
@@ -41,6 +41,7 @@ class Service : public Checker {
         Instant returned_at{};
     };
 
+    void on_resume(Instant now) override;
     // Takes in the faults that changed before `now`, and checks the deadlines.
     void advance(Instant now);
     void follow_change(Instant at);

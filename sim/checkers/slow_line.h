@@ -8,15 +8,15 @@
 #include <optional>
 #include <string>
 
+#include "sim/checkers/conditional.h"
 #include "sim/model/schedule.h"
-#include "sim/trace/checker.h"
 #include "sim/trace/promise_record.h"
 
 namespace sim {
 
-class SlowLineService : public Checker {
+class SlowLineService : public Conditional {
   public:
-    explicit SlowLineService(Findings& findings) : Checker("slow-line", findings) {}
+    explicit SlowLineService(Findings& findings) : Conditional("slow-line", findings) {}
 
     using Checker::on;
     void on(const FaultChanged& event) override {
@@ -68,6 +68,7 @@ class SlowLineService : public Checker {
     static constexpr std::chrono::seconds kSlack{15};
     static constexpr std::chrono::seconds kLongestWrite{1};
 
+    void on_resume(Instant /*now*/) override { slow_ = 0; }
     [[nodiscard]] bool is_slow(const Where& where) const {
         return (slow_ & mask_of(where.node)) != 0;
     }

@@ -26,21 +26,21 @@ struct PromiseCheck {
 
 // The tally decides where a checker counts its occasions. The others check all that a run has.
 constexpr auto kEveryRun = [](const Options&, const Tally&) { return true; };
-constexpr auto kNetworkRuns = [](const Options&, const Tally& tally) {
-    return was_checked(tally, "N4") || was_checked(tally, "N6");
-};
 constexpr std::array<PromiseCheck, 17> kPromiseChecks{{
     {"E1", "files", kEveryRun},
     {"E2", "files", kEveryRun},
-    {"E7", "files", kEveryRun},
+    {"E7", "files", [](const Options&, const Tally& tally) { return was_checked(tally, "E7"); }},
     {"L1", "files", [](const Options&, const Tally& tally) { return was_checked(tally, "L1"); }},
     {"Q2", "files", [](const Options&, const Tally& tally) { return was_checked(tally, "Q17"); }},
     {"L10", "one-fault-files",
-     [](const Options&, const Tally& tally) { return was_checked(tally, "L13"); }},
+     [](const Options&, const Tally& tally) { return was_checked(tally, "L15"); }},
     {"L21", "quarantine",
      [](const Options&, const Tally& tally) { return was_checked(tally, "L22"); }},
-    {"N1", "networks", kNetworkRuns},
-    {"N5", "networks", kNetworkRuns},
+    {"N1", "networks", [](const Options&, const Tally& tally) { return was_checked(tally, "N1"); }},
+    {"N5", "networks",
+     [](const Options&, const Tally& tally) {
+         return was_checked(tally, "N4") || was_checked(tally, "N6");
+     }},
     {"S1", "files", [](const Options&, const Tally& tally) { return was_checked(tally, "S1"); }},
     {"S3", "files", [](const Options&, const Tally& tally) { return was_checked(tally, "S3"); }},
     {"S21", "override-files",
@@ -50,7 +50,10 @@ constexpr std::array<PromiseCheck, 17> kPromiseChecks{{
      [](const Options&, const Tally& tally) { return was_checked(tally, "B1"); }},
     {"K1", "config", [](const Options& options, const Tally&) { return runs_config(options); }},
     {"D1", "files", [](const Options&, const Tally& tally) { return was_checked(tally, "D1"); }},
-    {"C1", "sealed", [](const Options& options, const Tally&) { return options.sealed; }},
+    {"C1", "sealed",
+     [](const Options&, const Tally& tally) {
+         return was_checked(tally, "C1") || was_checked(tally, "C3");
+     }},
 }};
 
 std::vector<PlainPromise> read_promises() {

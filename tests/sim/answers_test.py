@@ -65,7 +65,7 @@ class RandomFaults(SimulatorTest):
         promises = [re.sub(r"\[(.*?)]\(.*?\)", r"\1", row) for row in re.findall(r"(?m)^\| (.*?) \|", table)[2:]]
         checked, left = self.promises("--faults calm --seconds 10 --layer ring")
         self.assertCountEqual(checked + list(left), promises)
-        self.assertEqual(len(checked), 4)
+        self.assertEqual(len(checked), 3)
         for profile in sorted(set(left.values())):
             wanted = {promise for promise in left if left[promise] == profile}
             for seed in range(1, 21):
@@ -78,6 +78,12 @@ class RandomFaults(SimulatorTest):
         checked, left = self.promises("--faults calm --seconds 10")
         self.assertNotIn("split", " ".join(checked))
         self.assertIn("Only one side of a split", " ".join(left))
+
+    def test_a_promise_that_could_not_have_failed_is_left_out(self):
+        for options, promise in (("--faults files --seconds 10 --seed 731950003", "A sound majority writes"),
+                                 ("--faults calm --seconds 10", "A sealed ring ignores"),
+                                 ("--faults calm --seconds 10 --networks 2", "The loss of one of several networks")):
+            self.assertIn(promise, " ".join(self.promises(options)[1]))
 
     def test_the_list_explains_every_profile(self):
         names = re.search(r"one of: (.*)", self.attempt("run --faults none").stderr).group(1).split(", ")

@@ -128,6 +128,7 @@ std::string gathers_after_reversal(Duration gap) {
     for (std::uint32_t node = 0; node < 2; ++node) {
         checker.on(Started{.where = at(0s, node)});
         checker.on(StateChanged{.where = at(0s, node), .to = totem::State::kOperational});
+        checker.on(Configured{at(0s, node), true, {id_of(0), 0}, 0b11});  // they have met
         checker.on(Configured{at(0s, node), true, {id_of(node), 4}, mask_of(node), 0, 0, true});
     }
     checker.on(ReachChanged{at(100s, 0), {0b01, 0b10}, 0});

@@ -2,10 +2,12 @@
 // history that keeps its promises, and catches one that breaks them.
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
 #include "sim/checkers/components.h"
+#include "sim/checkers/premises.h"
 #include "sim/checkers/quarantine.h"
 #include "sim/trace/recorder.h"
 
@@ -33,9 +35,20 @@ class Lines {
     }
 
     template <typename Kind>
-    void check() {
-        recorder_.add_checker<Kind>(options());
+    void check(const Options& cluster = options()) {
+        recorder_.add_checker<Kind>(cluster);
         begin(fault::Latency{{kFar, kNear}, 40ms});
+        start();
+    }
+    // Each checker with its premise.
+    void check_all() {
+        Options cluster = options();
+        cluster.networks.link_layer = kAll;
+        cluster.files.on = false;
+        add_conditional_checkers(recorder_, cluster);
+        start();
+    }
+    void start() {
         for (std::uint32_t node = 0; node < 3; ++node) {
             tell(Started{at(node)});
         }
@@ -58,6 +71,24 @@ class Lines {
     }
     void write(std::uint32_t node, cfs::Refusal refusal = cfs::Refusal::kNone) {
         tell(FileAnswered{at(node), 0, refusal, {}});
+    }
+    void all_in_step() {
+        cfs::Status status;
+        status.obstacle = cfs::Obstacle::kNone;
+        status.synced = {id_of(0), id_of(1), id_of(2)};
+        for (std::uint32_t node = 0; node < 3; ++node) {
+            tell(FileStatus{at(node), &status});
+        }
+    }
+    // These nodes write, now and then every 10 s.
+    void write_for(NodeMask writers, std::chrono::seconds time) {
+        for (; time > 0s; time -= 10s) {
+            for (std::uint32_t node = 0; node < 3; ++node) {
+                write(node, (writers & mask_of(node)) != 0 ? cfs::Refusal::kNone
+                                                           : cfs::Refusal::kNotWritable);
+            }
+            wait(10s);
+        }
     }
     void wait(Duration time) {
         for (const Instant end = now_ + time; now_ < end;) {
@@ -158,6 +189,75 @@ TEST_F(SickNode, ItsQuarantineMustEndAfterTheRepair) {
     EXPECT_EQ(verdict(), "");
     wait(2s);
     EXPECT_EQ(verdict(), "L23");
+}
+
+TEST_F(SickNode, ItIsSoundAgainOnceAllHaveWritten) {
+    end(kLine);
+    wait(1s);
+    all_in_step();
+    write_for(kNear, 20s);
+    quarantine(2);
+    quarantine(2, false);
+    EXPECT_EQ(verdict(), "");
+    write_for(kAll, 10s);
+    begin(fault::HostPause{0b010});
+    write_for(kFar, 30s);
+    EXPECT_EQ(verdict(), "");
+    wait(10s);
+    EXPECT_EQ(verdict(), "L22");
+}
+
+std::string after_a_minute(const Options& cluster, const std::vector<fault::Paths>& cuts,
+                           NodeMask writers) {
+    Lines lines;
+    lines.check<Quarantine>(cluster);
+    lines.write_for(kAll, 10s);
+    for (const fault::Paths& line : cuts) {
+        lines.begin(fault::Cut{line, true});
+    }
+    lines.write_for(writers, 60s);
+    return lines.verdict();
+}
+
+TEST(Quarantine, OneOfTheMajoritiesThatStayInContactMustWrite) {
+    for (const fault::Paths& line : {fault::Paths{0b001, kFar}, fault::Paths{0b001, 0b101}}) {
+        EXPECT_EQ(after_a_minute(Lines::options(), {line}, 0b011), "");
+        EXPECT_EQ(after_a_minute(Lines::options(), {line}, 0b110), "");
+        EXPECT_EQ(after_a_minute(Lines::options(), {line}, 0b101), "L22");
+        EXPECT_EQ(after_a_minute(Lines::options(), {line}, 0b000), "L22");
+    }
+    EXPECT_EQ(after_a_minute(Lines::options(), {{kAll, kAll}}, 0b000), "");
+}
+
+TEST(Quarantine, NodesStayInContactUntilEachNetworkHasFailed) {
+    Options cluster = Lines::options();
+    cluster.networks.count = 2;
+    EXPECT_EQ(after_a_minute(cluster, {{kAll, kAll, 0}}, 0b101), "L22");
+    EXPECT_EQ(after_a_minute(cluster, {{kAll, kAll, 0}, {kAll, kAll, 1}}, 0b000), "");
+}
+
+// Node 1 leaves its ring for no reason, some time after a fault that L7 does not cover.
+std::string leaves_after(const FaultKind& fault, bool ended, Duration later) {
+    Lines lines;
+    lines.check_all();
+    lines.begin(fault);
+    lines.wait(1s);
+    if (ended) {
+        lines.end(fault);
+    }
+    lines.wait(later);
+    lines.leave_ring(0);
+    return lines.verdict();
+}
+
+TEST(Premises, ACheckerJudgesAgainOnceTheClusterHasSettled) {
+    const fault::Loss loss{{kFar, kNear}, 300};
+    EXPECT_EQ(leaves_after(loss, false, 10s), "");
+    EXPECT_EQ(leaves_after(loss, true, 1s), "");
+    EXPECT_EQ(leaves_after(loss, true, 10s), "L7");
+    const fault::Replay replay{{kFar, kNear}, 50, 15s};
+    EXPECT_EQ(leaves_after(replay, true, 10s), "");
+    EXPECT_EQ(leaves_after(replay, true, 25s), "L7");
 }
 
 TEST(Quarantine, HeavyLossKeepsANodeOut) {
