@@ -41,6 +41,15 @@ void edit_device(const fault::SetDevice& edit, const Options& options, ClusterCo
     config.device_votes = config.device_removed ? 0 : options.quorum.device_votes;
 }
 
+bool drops_device(const Fault& fault) {
+    const auto* const set = fault.as<fault::SetDevice>();
+    return set != nullptr && set->device == fault::SetDevice::Device::kAbsent;
+}
+
+bool has_rejected_file(SimNode& host) {
+    return host.files() != nullptr && host.files()->config()->unused();
+}
+
 }  // namespace
 
 change::Layout layout_of(const Options& options, const ClusterConfig& config) {
@@ -331,14 +340,12 @@ bool ConfigEditor::start_removal(Instant now, Edit& edit, std::uint32_t on) {
 
 bool ConfigEditor::start(Instant now, Edit& edit) {
     const auto* const device = edit.fault.as<fault::SetDevice>();
-    const bool drops_device =
-        device != nullptr && device->device == fault::SetDevice::Device::kAbsent;
     const std::uint32_t count = world_.options.nodes;
     const bool removes = edit.fault.is<fault::RemoveNode>();
     const NodeMask target = mask_of(edit.node);
     for (std::uint32_t step = 0; step < count; ++step) {
         const std::uint32_t on = (edit.node + step) % count;
-        if (drops_device && answers(on)) {
+        if (drops_device(edit.fault) && answers(on)) {
             return start_removal(now, edit, on);
         }
         if (!can_write(on) || (removes && on == edit.node)) {
@@ -361,8 +368,8 @@ bool ConfigEditor::start(Instant now, Edit& edit) {
             request.joining = id_of(edit.node);
         }
         // pvecm builds on no file that this host has rejected.
-        const bool unused = node(on).files() != nullptr && node(on).files()->config()->unused();
-        if (to.node_votes() == 0 || unused || (from.listed & mask_of(on)) == 0 ||
+        if (to.node_votes() == 0 || has_rejected_file(node(on)) ||
+            (from.listed & mask_of(on)) == 0 ||
             (request.joining != totem::kNoNode && (outside_ & target) == 0)) {
             return true;
         }

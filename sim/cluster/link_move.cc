@@ -1,6 +1,7 @@
 #include "sim/cluster/link_move.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <utility>
 #include <variant>
@@ -108,13 +109,13 @@ std::optional<reconfig::change::Action> LinkMoves::ask_planner(Move& move) const
         }
         reconfig::change::Member& member = seen.members[id_of(node)];
         member.running = move.version;
-        for (const totem::LinkId link : move.of_late.links()) {
+        const auto reaches_it = [&](totem::LinkId link) {
             const Direction path{
                 network_of(link, world_.options, *move.fault.as<fault::MoveLink>()), move.on, node};
-            if (std::max(state.paths[path], state.paths[path.reversed()]) < PathCondition::kDead) {
-                member.links.insert(link);
-            }
-        }
+            return std::max(state.paths[path], state.paths[path.reversed()]) < PathCondition::kDead;
+        };
+        std::ranges::copy_if(move.of_late.links(), std::inserter(member.links, member.links.end()),
+                             reaches_it);
     }
     return move.change.next(seen);
 }

@@ -17,6 +17,7 @@ namespace {
 
 template <typename Function>
 Function* real(const char* name) {
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as dlsym has it
     return reinterpret_cast<Function*>(::dlsym(RTLD_NEXT, name));
 }
 
@@ -33,6 +34,7 @@ std::string path_of(int fd) {
 
 // Returns `result`, which is that of the call.
 int stop_after(int result, const char* call, const std::string& path) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): never set
     const char* socket_path = std::getenv("STEP_SOCKET");
     if (result != 0 || socket_path == nullptr || !is_step(call)) {
         return result;
@@ -45,6 +47,7 @@ int stop_after(int result, const char* call, const std::string& path) {
     address.sun_family = AF_UNIX;
     std::string_view{socket_path}.copy(&address.sun_path[0], sizeof address.sun_path - 1);
     const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as sockets have it
     if (::connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 &&
         ::send(fd, line.data(), line.size(), MSG_NOSIGNAL) > 0) {
         while (::recv(fd, line.data(), 1, 0) < 0 && errno == EINTR) {
@@ -58,24 +61,29 @@ int stop_after(int result, const char* call, const std::string& path) {
 
 extern "C" {
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int rename(const char* from, const char* to) noexcept {
     return stop_after(real<int(const char*, const char*)>("rename")(from, to), "rename", to);
 }
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int renameat2(int from_directory, const char* from, int to_directory, const char* to,
               unsigned flags) noexcept {
     auto* const next = real<int(int, const char*, int, const char*, unsigned)>("renameat2");
     return stop_after(next(from_directory, from, to_directory, to, flags), "rename", to);
 }
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int remove(const char* path) noexcept {
     return stop_after(real<int(const char*)>("remove")(path), "remove", path);
 }
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int unlink(const char* path) noexcept {
     return stop_after(real<int(const char*)>("unlink")(path), "remove", path);
 }
 
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name)
 int unlinkat(int directory, const char* name, int flags) noexcept {
     const int result = real<int(int, const char*, int)>("unlinkat")(directory, name, flags);
     if (result != 0) {

@@ -25,12 +25,12 @@ totem::Result<Scenario, std::string> load(const std::string& text) {
     return load_scenario(path);
 }
 
-// Three sound nodes that all run totemd, with 30 s for faults.
-Options cluster(const std::string& profile, int networks = 1) {
-    return load(
-               "nodes = 3\nseconds = 30\ntimers = 'shipped'\nlink_layer = [1, 2, 3]\n"
-               "fast_exclusion_ms = 3000\nprofile = '" +
-               profile + "'\nnetworks = " + std::to_string(networks) + "\n[quorum]\n")
+// Three sound nodes that all run totemd, with so many seconds for faults.
+Options cluster(const std::string& profile, int networks = 1, int seconds = 30) {
+    return load("nodes = 3\nseconds = " + std::to_string(seconds) +
+                "\ntimers = 'shipped'\nlink_layer = [1, 2, 3]\n"
+                "fast_exclusion_ms = 3000\nprofile = '" +
+                profile + "'\nnetworks = " + std::to_string(networks) + "\n[quorum]\n")
         ->options;
 }
 
@@ -177,7 +177,9 @@ TEST(Premises, ACheckerRunsInAnyProfileUntilAFaultThatItsPromiseLeavesOut) {
     const Fault loss{5s, 1s, fault::Loss{{0b100, 0b011}, 100}};
     EXPECT_TRUE(play(cluster("calm"), {crash}).tally.contains("L10"));
     EXPECT_FALSE(play(cluster("calm"), {loss, crash}).tally.contains("L10"));
-    EXPECT_GT(play(cluster("files"), {loss, crash}).tally["L22"].checked, 0U);
+    EXPECT_GT(play(cluster("files", 1, 60), {loss, crash}).tally["L22"].checked, 0U);
+    EXPECT_EQ(play(cluster("files"), {loss, crash}).tally["L22"].checked, 0U)
+        << "no gap can reach 45 s";
 }
 
 }  // namespace

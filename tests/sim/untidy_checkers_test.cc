@@ -25,12 +25,15 @@ class MadeUpHistory : public ::testing::Test {
     // The members form a new ring.
     void form(Checker& checker, NodeMask members, std::uint32_t expected, bool quorate = true) {
         const RingId ring{NodeId{1}, rings += 4};
+        const auto tell = [&](std::uint32_t node, bool synchronising) {
+            if ((members & mask_of(node)) != 0) {
+                checker.on(QuorumView{at(node), quorate, synchronising, ring, ring, members,
+                                      expected, expected});
+            }
+        };
         for (const bool synchronising : {true, false}) {
             for (std::uint32_t node = 0; node < options.nodes; ++node) {
-                if ((members & mask_of(node)) != 0) {
-                    checker.on(QuorumView{at(node), quorate, synchronising, ring, ring, members,
-                                          expected, expected});
-                }
+                tell(node, synchronising);
             }
         }
     }
@@ -149,13 +152,14 @@ class DeviceRemoval : public MadeUpHistory {
     ClusterConfig before;
     ClusterConfig after;
     std::optional<DroppedDevice> dropped;
+    std::optional<ConfigConvergence> convergence;
 };
 
 TEST_F(DeviceRemoval, ExcusesACommandOnlyIfTheOtherNodeRan) {
     start();
     options.files.on = true;
     for (const bool others_off : {false, true}) {
-        ConfigConvergence checker(findings, options);
+        Checker& checker = convergence.emplace(findings, options);
         remove(checker, others_off);
         checker.on(QuorumInput{at(0), Input::kRemedy, 1});
         EXPECT_EQ(property(), others_off ? "K3" : "");
