@@ -80,6 +80,11 @@ TEST(Explain, SaysWhatLeavingDiscards) {
               {"Leaving discards the membership of pve1.", "run on pve1: pvecm leave"});
 }
 
+TEST(Explain, TellsARemovedNodeWhyItHasNoQuorumAndTheWayBack) {
+    expect_in(explained("stale_config 1 0 1 via=2 what=removed peer=1\n"),
+              {"pve3. The cluster's corosync.conf no longer lists it.\n", "removed it by mistake"});
+}
+
 TEST(Explain, GivesASingularVerbASingularSubject) {
     const std::string removed = "stale_config 1 0 1 via=1 what=removed peer=";
     expect_in(explained(removed + "4\n"), {"  node 4 was removed"});

@@ -345,7 +345,12 @@ std::string Sentences::quorum() const {
     if (!snapshot.facts.keepers().empty()) {
         text += " Keeper: " + names(snapshot.facts.keepers()) + '.';
     }
-    return text + (view.quorate ? "" : missing_votes_reason(snapshot.facts.votes));
+    if (view.quorate) {
+        return text;
+    }
+    const bool removed = ::health::is_removed(snapshot.facts, snapshot.health.problems);
+    return text + (removed ? " The cluster's corosync.conf no longer lists it."
+                           : missing_votes_reason(snapshot.facts.votes));
 }
 
 std::string Sentences::change(const ::health::Change& change) const {
