@@ -180,10 +180,16 @@ void OwnFile::follow_members(const Setup& setup, const RingState& ring) {
                   [this](NodeId node) { return own_.has_member(node) || !own_.lists(node); });
 }
 
-// A node that joins a quorate ring adopts its past, so that all members judge alike.
+// A node that joins a quorate ring adopts its past, so that all members judge alike. Guests run on
+// through a short loss of quorum, as when the device restarts, so that does not end the past.
 void OwnFile::follow_quorum(const RingState& ring, const Peers& peers) {
-    if (running_.device_votes == 0 || (ring.quorum == Quorum::kNone && !ring.suspended)) {
-        quorate_with_.clear();
+    std::vector<NodeId> past =
+        std::exchange(quorate_with_.empty() ? before_loss_ : quorate_with_, {});
+    if (running_.device_votes == 0) {
+        return;
+    }
+    if (ring.has_lost_quorum()) {
+        before_loss_ = std::move(past);
         return;
     }
     quorate_with_ = listed_if(own_, [&](NodeId node) {
@@ -192,7 +198,7 @@ void OwnFile::follow_quorum(const RingState& ring, const Peers& peers) {
             return member.current() && member.standing &&
                    is_among(member.standing->outlasted, node);
         };
-        return own_.has_member(node) || is_among(quorate_with_, node) ||
+        return own_.has_member(node) || is_among(past, node) ||
                std::ranges::any_of(peers, has_outlasted_it);
     });
 }

@@ -16,6 +16,8 @@ class OwnFile {
     void load(const Setup& setup);
     // Whenever the ring or a peer's standing may have changed.
     void follow(Instant now, const Setup& setup, const RingState& ring, const Peers& peers);
+    // The ring has lacked quorum for so long that HA has reset its nodes.
+    void on_long_loss() noexcept { before_loss_.clear(); }
     // The file of `donor` is about to replace the running one. Returns whether that discards an
     // edit.
     [[nodiscard]] bool yield_to(const Standing& donor);
@@ -51,7 +53,8 @@ class OwnFile {
     bool had_majority_ = false;        // since the start
     // With a device: all nodes that have been members since the ring last gained quorum; ascending.
     std::vector<NodeId> quorate_with_;
-    bool rolled_back_ = false;  // the running file is older than one that was confirmed
+    std::vector<NodeId> before_loss_;  // the same without quorum; it counts again when that returns
+    bool rolled_back_ = false;         // the running file is older than one that was confirmed
     // The confirmed file that a rollback has put aside. It counts again for a later file.
     std::optional<Confirmed> before_rollback_;
     // It has started with a stored origin, as a new disk does not, and has had no quorum since.

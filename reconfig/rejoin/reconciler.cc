@@ -209,6 +209,7 @@ bool Reconciler::withholds(NodeId to) const {
 
 Instant Reconciler::step(Instant now, const RingState& ring, Effects& out) {
     follow_ring(now, ring);
+    time_loss(now, ring);
     file_.follow(now, setup_, ring, peers_);
     reset_expected(ring, out);
     finish_start(now);
@@ -253,6 +254,14 @@ void Reconciler::follow_ring(Instant now, const RingState& ring) {
         peer.frames_since = peer.last_frame = std::nullopt;
         peer.want_answer(now);
     }
+}
+
+void Reconciler::time_loss(Instant now, const RingState& ring) {
+    const Instant since = quorum_lost_at_.value_or(now);
+    if (now - since >= kLongLoss) {
+        file_.on_long_loss();
+    }
+    quorum_lost_at_ = ring.has_lost_quorum() ? std::optional(since) : std::nullopt;
 }
 
 // Members pass on the expected votes of a file that none of them runs any more. With all listed

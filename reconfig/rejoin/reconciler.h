@@ -38,6 +38,8 @@ class Reconciler {
     static constexpr Duration kRivalAfter = std::chrono::seconds(3);
     static constexpr Duration kDiffersAfter = std::chrono::seconds(15);
     static constexpr Duration kRemindEvery = std::chrono::minutes(1);
+    // HA resets a node that has lacked quorum for so long.
+    static constexpr Duration kLongLoss = std::chrono::seconds(60);
 
     // `stored` is the last origin() that the host has stored. `seed` is random, and makes
     // the answers to an earlier incarnation useless.
@@ -110,6 +112,7 @@ class Reconciler {
     [[nodiscard]] std::optional<Instant> asked_at(Instant now, std::uint64_t echo) const;
     [[nodiscard]] Standing standing_for(NodeId node) const;
     void follow_ring(Instant now, const RingState& ring);
+    void time_loss(Instant now, const RingState& ring);
     void reset_expected(const RingState& ring, Effects& out);
     void finish_start(Instant now);
     [[nodiscard]] std::optional<Notice> fetch(Instant now, const Assessment& assessment,
@@ -139,6 +142,7 @@ class Reconciler {
     bool started_ = false;  // until then no frame passes
     std::optional<Instant> start_at_;
     std::optional<Instant> listen_until_;
+    std::optional<Instant> quorum_lost_at_;
     bool closed_ = false;  // no new member is admitted, and no quorum is gained
 
     std::optional<Notice> finding_;

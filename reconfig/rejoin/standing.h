@@ -73,8 +73,8 @@ struct Standing {
     // It keeps the votes while others sleep, and its own are a majority of `file`.
     bool keeper = false;
     DeviceUse device = DeviceUse::kUnknown;
-    // With a device: listed nodes that have left its ring, which has had quorum ever since. Also
-    // those that it has decided to ignore for good.
+    // With a device: listed nodes that have left its ring, which has had quorum ever since, but
+    // for short losses. Also those that it has decided to ignore for good.
     std::vector<NodeId> outlasted{};
 
     [[nodiscard]] bool has_device() const {

@@ -10,6 +10,9 @@ namespace sim {
 
 namespace {
 
+// The manual's 60 s, less what the fastest clock gains.
+constexpr Duration kShortLoss = std::chrono::seconds(54);
+
 bool has_majority_of_nodes(const ClusterConfig& file, NodeMask members) {
     return 2 * file.votes_of(members) > file.node_votes();
 }
@@ -63,7 +66,7 @@ bool DroppedDevice::drops_device(std::uint32_t edit, const ClusterConfig& earlie
 
 bool DroppedDevice::has_worked_beside_successor(const Node& node) const {
     for (std::uint32_t other = 0; other < nodes_.size(); ++other) {
-        if ((node.kept_since & ~node.view.members & mask_of(other)) != 0 &&
+        if (node.view.quorate && (node.kept_since & ~node.view.members & mask_of(other)) != 0 &&
             drops_device(nodes_[other].file.edit, node.file)) {
             return true;
         }
@@ -105,7 +108,12 @@ void DroppedDevice::on(const QuorumView& event) {
     const bool same_ring = event.node_ring == node.view.node_ring;
     node.gave_way = !event.quorate && same_ring &&
                     (node.gave_way || (undisturbed && has_worked_beside_successor(node)));
-    node.kept_since = event.quorate ? node.kept_since | event.members : 0;
+    if (event.quorate) {
+        const bool kept = node.view.quorate || event.where.at - node.lost_at < kShortLoss;
+        node.kept_since = (kept ? node.kept_since : 0) | event.members;
+    } else if (node.view.quorate) {
+        node.lost_at = event.where.at;
+    }
     node.view = event;
 }
 

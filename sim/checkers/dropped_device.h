@@ -33,7 +33,8 @@ class DroppedDevice : public Checker {
     struct Node {
         ClusterConfig file;
         QuorumView view;
-        NodeMask kept_since = 0;  // the members of its rings since it last lacked quorum
+        NodeMask kept_since = 0;  // the members of its rings since it last lacked quorum for long
+        Instant lost_at{};
         bool gave_way = false;  // it has lost such a quorum without a fault, and has the same file
     };
 

@@ -206,8 +206,13 @@ class CutOffNodeOfTwo(DeviceTest):
         self.assert_work_is_kept(self.nodes)
 
     def test_it_removes_the_device_and_the_working_node(self):
+        """That node also loses quorum once, for less time than HA tolerates."""
         check_writes = self.remove_device_behind_a_cut()
         self.lab.pvecm(self.last, "delnode", "node1")
+        self.lab.shell(self.arbiter, "pkill -x corosync-qnetd")
+        self.lab.wait_members([1], 60, quorate=False)
+        changes.start_arbiter(self.lab, self.arbiter)
+        self.lab.wait_writable([1], 60)
         told = self.events(1)
         self.lab.lab("heal")
         time.sleep(2 * sides_lab.WATCH_SECONDS)

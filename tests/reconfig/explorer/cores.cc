@@ -167,6 +167,7 @@ Decision Cores::decide(const View& view) {
         ring.members.push_back({NodeId{node + 1}, file(runs).version});
     }
     next.own.follow({}, own, ring, heard);
+    next.own.on_long_loss();
     const Assessment rules({}, own, next.own, heard);
     Decision decision{next.own == core(view.core).own ? view.core : number(next)};
     std::optional<Notice> newer = rules.newer_file(unlisted, {});

@@ -43,6 +43,12 @@ class DroppedDevice : public Rejoin {
         ring({2}, Quorum::kMajority);
         run(5s);
     }
+    void working_node_lacks_quorum_for(Duration time) {
+        ring({2}, Quorum::kNone);
+        run(time);
+        ring({2}, Quorum::kMajority);
+        run(1s);
+    }
     void heal() {
         cut = 0;
         run(6s);
@@ -204,6 +210,35 @@ TEST_F(DroppedDevice, TheWorkingNodeAcceptsNoRemovalEvenAfterARestart) {
     EXPECT_FALSE(gives_up_quorum(2));
     stale_node_gets_the_vote();
     EXPECT_FALSE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, AShortLossOfQuorumLeavesTheWorkingNodeProtected) {
+    found({1, 2});
+    cut_off_node_loads({file(2, {1, 2}), file(3, {1})});
+    working_node_lacks_quorum_for(55s);
+    working_node_lacks_quorum_for(55s);
+    heal();
+    EXPECT_EQ(problem(2).kind, Kind::kRival);
+    EXPECT_EQ(problem(2).remedy.from, NodeId{2});
+    EXPECT_FALSE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, ALossOfQuorumForAMinuteDoesNot) {
+    found({1, 2});
+    cut_off_node_loads({file(2, {1, 2}), file(3, {1})});
+    working_node_lacks_quorum_for(61s);
+    heal();
+    EXPECT_EQ(problem(2).kind, Kind::kRemoved);
+    EXPECT_TRUE(gives_up_quorum(2));
+}
+
+TEST_F(DroppedDevice, ANodeThatHearsOfItsRemovalWithoutQuorumAcceptsIt) {
+    found({1, 2});
+    cut_off_node_loads({file(2, {1, 2}), file(3, {1})});
+    ring({2}, Quorum::kNone);
+    heal();
+    EXPECT_EQ(problem(2).kind, Kind::kRemoved);
+    EXPECT_TRUE(gives_up_quorum(2));
 }
 
 TEST_F(DroppedDevice, TheWorkingNodeKeepsItsFileIfBothTogetherWouldLackQuorum) {
