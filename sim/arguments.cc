@@ -245,14 +245,15 @@ void add_run(CLI::App& app, Arguments& arguments) {
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32U));
     run.add_flag("--enforce", request.enforce, "fail unless --seeds seeds did enough to count");
     add_quantity(run, "--floor Q17=60,S3=85", request.floors, parse_floors,
-                 "fail unless these properties are checked at so many percent of their occasions");
+                 "fail unless these properties are checked, or these commands carried out, at so "
+                 "many percent of their occasions");
     run.add_flag("--keep-going", request.keep_going, "go on after a violation");
     run.add_flag("--log", request.log, "print faults, rings, quorum and the state of the files");
     run.add_flag("--trace", request.trace, "print every event");
     run.add_flag("--hashes", request.hashes, "print the trace hash of every seed");
     run.add_flag("--counters", request.counters,
-                 "print how often each property was checked; with random faults, also rates, "
-                 "histograms and coverage");
+                 "print how often each property was checked, and each command carried out; with "
+                 "random faults, also rates, histograms and coverage");
     add_ha_options(run, arguments.setup);
     add_output_options(run, arguments);
     run.get_option("--json")->excludes("--log", "--trace", "--counters");

@@ -26,6 +26,14 @@ Json tally_json(const Tally& tally) {
     return properties;
 }
 
+Json commands_json(const CommandCounts& counts) {
+    Json commands = Json::object();
+    for (const auto& [name, count] : counts) {
+        commands[std::string(name)] = {{"drawn", count.drawn}, {"carried_out", count.carried_out}};
+    }
+    return commands;
+}
+
 }  // namespace
 
 ReplyOrError ask_campaign(const Request& request) {
@@ -36,16 +44,18 @@ ReplyOrError ask_campaign(const Request& request) {
     }
     std::uint64_t seeds = 0;
     Outcome sum;
+    CommandCounts commands;
     Json violations = Json::array();
     Request replayed = request;
     replayed.seed_given = true;
     Request quiet = request;
-    quiet.on_seed = [&](std::uint64_t seed, const Outcome& outcome) {
+    quiet.on_seed = [&](std::uint64_t seed, const Outcome& outcome, const CommandCounts& counts) {
         ++seeds;
         sum.rings_installed += outcome.rings_installed;
         sum.deliveries += outcome.deliveries;
         sum.events += outcome.events;
         add_tally(sum.tally, outcome.tally);
+        add_counts(commands, counts);
         if (const auto& violation = outcome.violation) {
             const auto words = property_words(violation->property);
             violations.push_back({{"seed", seed},
@@ -60,7 +70,7 @@ ReplyOrError ask_campaign(const Request& request) {
     answer.grade = passed ? report::Grade::kGood : report::Grade::kBad;
     answer.verdict = {counted(violations.size(), "violation") + " in " + counted(seeds, "seed") +
                       '.'};
-    const std::vector<std::string> missed = shortfalls(sum.tally, request.floors);
+    const std::vector<std::string> missed = shortfalls(sum.tally, request.floors, commands);
     answer.verdict.insert(answer.verdict.end(), missed.begin(), missed.end());
     if (!passed && violations.empty() && missed.empty()) {
         answer.verdict.emplace_back("The seeds did too little to count.");
@@ -72,6 +82,7 @@ ReplyOrError ask_campaign(const Request& request) {
                                           {"deliveries", sum.deliveries},
                                           {"events", sum.events},
                                           {"properties", tally_json(sum.tally)},
+                                          {"commands", commands_json(commands)},
                                           {"violations", std::move(violations)}});
 }
 

@@ -8,6 +8,19 @@
 
 namespace sim {
 
+namespace {
+
+bool has_running_daemon(const SimNodes& nodes, NodeMask among) {
+    for (std::uint32_t index = 0; index < nodes.size(); ++index) {
+        if ((among & mask_of(index)) != 0 && nodes[index]->alive() && !nodes[index]->paused()) {
+            return true;
+        }
+    }
+    return false;
+}
+
+}  // namespace
+
 struct FaultInjector::NodeEffects {
     FaultInjector& injector;
     const Fault& whole;
@@ -235,6 +248,10 @@ void FaultInjector::begin(Instant now, const Fault& fault) {
     if (fault.is<fault::ChangeKey>()) {
         ++key_changes_;
         hand_out_key(fault.nodes());
+    }
+    if (fault.is<fault::Reload, fault::CancelWait, fault::ForceGather>() &&
+        !has_running_daemon(*nodes_, fault.nodes())) {
+        world_.recorder.tell_checkers(CommandRefused{{now, 0, 0}, &fault});
     }
     watch_graph();
     follow_networks();

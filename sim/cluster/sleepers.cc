@@ -8,6 +8,7 @@
 #include "sim/model/random.h"
 #include "sim/model/timers.h"
 #include "sim/node/config_text.h"
+#include "sim/trace/promise_record.h"
 
 namespace sim {
 
@@ -18,9 +19,13 @@ void Sleepers::begin(Instant now, const Fault& fault) {
         interrupts_.push_back(*interrupt);
     }
     for (std::uint32_t index = 0; fault.is<fault::Sleep>() && index < nodes_->size(); ++index) {
-        if ((fault.nodes() & mask_of(index)) != 0 && world_.options.files.on &&
-            std::ranges::count(nights_, index, &Night::node) == 0) {
-            nights_.push_back({index, now + fault.lasts});
+        if ((fault.nodes() & mask_of(index)) == 0) {
+            continue;
+        }
+        if (world_.options.files.on && std::ranges::count(nights_, index, &Night::node) == 0) {
+            nights_.push_back({fault, index, now + fault.lasts});
+        } else {
+            world_.recorder.tell_checkers(CommandRefused{{now, index, 0}, &fault});
         }
     }
 }
@@ -44,6 +49,8 @@ void Sleepers::follow_power(Instant now) {
     for (const Night& night : nights_) {
         if (night.off && is_over(night)) {
             node(night.node).switch_on(now);
+        } else if (is_over(night)) {
+            world_.recorder.tell_checkers(CommandRefused{{now, night.node, 0}, &night.fault});
         }
     }
     std::erase_if(nights_, is_over);

@@ -38,6 +38,7 @@ class Sleepers {
 
   private:
     struct Night {
+        Fault fault;
         std::uint32_t node = 0;
         Instant until{};
         bool begun = false;  // a file was written for it

@@ -89,6 +89,7 @@ struct Totals {
     decltype(Outcome::formed) formed{};
     Coverage coverage;
     Tally tally;
+    CommandCounts commands;
     FilesDone files;
     RunSummary summary;
 };
@@ -97,6 +98,7 @@ struct Totals {
 Outcome play(const Scenario& scenario, bool log, bool trace, Played& played) {
     World world(scenario.options, scenario.schedule);
     world.recorder().add_checker<FaultCounter>(played);
+    world.recorder().add_checker<CommandCounter>(played.commands);
     if (log || trace) {
         world.recorder().set_log(print, trace);
     }
@@ -196,9 +198,10 @@ void print_counters(const Request& request, const Totals& totals, std::clock_t t
     }
 }
 
-void print_seed(const Request& request, std::uint64_t seed, const Outcome& outcome) {
+void print_seed(const Request& request, std::uint64_t seed, const Played& played,
+                const Outcome& outcome) {
     if (request.on_seed) {
-        request.on_seed(seed, outcome);
+        request.on_seed(seed, outcome, played.commands);
         return;
     }
     if (request.seeds == 1 || request.hashes || !request.scenario.empty()) {
@@ -251,12 +254,17 @@ void note_late_faults(const Scenario& scenario) {
     }
 }
 
-// Returns whether each property's share is high enough. The shares of a single seed say little, so
-// they are printed only on request.
-bool judge_shares(const Request& request, const Tally& tally) {
-    const std::vector<std::string> missed = shortfalls(tally, request.floors);
+// Returns whether each share is high enough. The shares of a single seed say little, so they are
+// printed only on request.
+bool judge_shares(const Request& request, const Tally& tally, const CommandCounts& commands) {
+    const std::vector<std::string> missed = shortfalls(tally, request.floors, commands);
     if (!request.on_seed) {
-        if (request.counters || !request.floors.empty() || request.seeds > 1) {
+        const bool asked = request.counters || !request.floors.empty();
+        if (asked && !commands.empty()) {
+            print("The administrator's commands that were drawn:");
+            std::ranges::for_each(command_lines(commands), print);
+        }
+        if (asked || request.seeds > 1) {
             print(
                 "Checks that are counted (those of each frame and delivery are made, but not "
                 "counted):");
@@ -288,6 +296,7 @@ int run_file(Request request) {
     print_seed_range(request);
     std::uint64_t violations = 0;
     Tally tally;
+    CommandCounts commands;
     RunSummary summary;
     for (std::uint64_t run = 0; run < request.seeds && (violations == 0 || request.keep_going);
          ++run) {
@@ -305,14 +314,15 @@ int run_file(Request request) {
         Played played;
         const Outcome outcome = play(*scenario, request.log, request.trace, played);
         summary.add(played, outcome);
-        print_seed(request, seed, outcome);
+        print_seed(request, seed, played, outcome);
         violations += outcome.violation ? 1 : 0;
         add_tally(tally, outcome.tally);
+        add_counts(commands, played.commands);
     }
     if (!request.on_seed) {
         print('\n' + summary.text());
     }
-    return conclude(request, !judge_shares(request, tally) || violations != 0);
+    return conclude(request, !judge_shares(request, tally, commands) || violations != 0);
 }
 
 Totals run_drawn_seeds(const Request& request) {
@@ -324,11 +334,12 @@ Totals run_drawn_seeds(const Request& request) {
     const auto take = [&](std::uint64_t seed, const Played& played, const Outcome& outcome) {
         add(totals, outcome, request);
         totals.summary.add(played, outcome);
+        add_counts(totals.commands, played.commands);
         if (outcome.violation || outcome.miss || request.hashes || request.seeds == 1 ||
             request.enforce) {
             progress.clear();  // a line may be printed
         }
-        print_seed(request, seed, outcome);
+        print_seed(request, seed, played, outcome);
         if (!logs) {
             progress.advance(1);
         }
@@ -434,7 +445,7 @@ int run_campaign(const Request& request) {
         }
     }
     const bool holes = request.enforce && !missing.empty();
-    const bool checked_enough = judge_shares(request, totals.tally);
+    const bool checked_enough = judge_shares(request, totals.tally, totals.commands);
     return conclude(request, totals.violations != 0 || too_little || holes || !checked_enough);
 }
 

@@ -46,7 +46,7 @@ struct Request {
     std::string scenario;     // run this file and not seeds
     unsigned jobs = 1;        // seeds that run at a time; the output is the same
     // If set, it gets the outcome of each seed, in order, and nothing is printed but errors.
-    std::function<void(std::uint64_t, const Outcome&)> on_seed;
+    std::function<void(std::uint64_t, const Outcome&, const CommandCounts&)> on_seed;
 };
 
 // Why the request cannot be run; nothing if it can.

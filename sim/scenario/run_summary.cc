@@ -51,9 +51,8 @@ void FaultCounter::on(const FaultChanged& event) {
     }
 }
 
-// A command for several nodes is counted once, by the first.
 void FaultCounter::on(const CommandRefused& event) {
-    if ((event.fault->nodes() & all_nodes(event.where.node)) == 0) {
+    if (is_of_first_node(event)) {
         Played::Kind& kind = played_->faults[event.fault->name()];
         --kind.count;
         ++kind.refused;

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "sim/model/schedule.h"
+#include "sim/scenario/command_counts.h"
 #include "sim/trace/checker.h"
 #include "sim/trace/promise_record.h"
 #include "sim/world/world.h"
@@ -27,6 +28,7 @@ struct Played {
     Options options{};
     Duration length{};
     std::map<std::string_view, Kind> faults{};  // by the name of their kind
+    CommandCounts commands{};
 };
 
 // Counts the faults of a world as they begin.

@@ -1,6 +1,7 @@
 #include "sim/scenario/shares.h"
 
 #include <charconv>
+#include <optional>
 #include <sstream>
 
 #include "sim/checkers/property_names.h"
@@ -28,6 +29,49 @@ std::string share_text(std::string_view property, const Occasions& occasions) {
            std::to_string(100 * occasions.checked / total) + " %)";
 }
 
+std::string command_text(std::string_view name, const CommandCount& count) {
+    return std::string(name) + ": carried out " + std::to_string(count.carried_out) + " of " +
+           std::to_string(count.drawn) + " times (" +
+           std::to_string(100 * count.carried_out / count.drawn) + " %)";
+}
+
+std::string unknown_floor_text(const std::string& name) {
+    std::string text = "there is no property " + name + ", and the commands are";
+    for (const std::string_view command : command_names()) {
+        text.append(command == command_names().front() ? " " : ", ").append(command);
+    }
+    return text;
+}
+
+std::string below_text(std::uint32_t percent) {
+    return ", below its floor of " + std::to_string(percent) + " %";
+}
+
+// These two return nothing if the floor is reached.
+std::optional<std::string> property_shortfall(const Tally& tally, const std::string& property,
+                                              std::uint32_t percent) {
+    const auto row = tally.find(property);
+    if (row == tally.end()) {
+        return property + " has a floor, but no check of it was counted";
+    }
+    if (100 * row->second.checked < percent * total_of(row->second)) {
+        return share_text(property, row->second) + below_text(percent);
+    }
+    return std::nullopt;
+}
+
+std::optional<std::string> command_shortfall(const CommandCounts& commands, const std::string& name,
+                                             std::uint32_t percent) {
+    const auto row = commands.find(name);
+    if (row == commands.end()) {
+        return name + " has a floor, but was never drawn";
+    }
+    if (100 * row->second.carried_out < percent * row->second.drawn) {
+        return command_text(name, row->second) + below_text(percent);
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 totem::Result<Floors, std::string> parse_floors(std::string_view text) {
@@ -44,13 +88,14 @@ totem::Result<Floors, std::string> parse_floors(std::string_view text) {
                                           end, floors[property]);
         if (read.ec != std::errc{} || read.ptr != end || floors[property] > 100) {
             return totem::Unexpected<std::string>{
-                "must be properties with a percentage from 0 to 100, as in Q17=60,S3=85"};
+                "must be properties or commands with a percentage from 0 to 100, as in "
+                "Q17=60,S3=85"};
         }
         const auto words = property_words(property);
-        if (!words) {
-            return totem::Unexpected<std::string>{"there is no property " + property};
+        if (!words && !is_command_name(property)) {
+            return totem::Unexpected<std::string>{unknown_floor_text(property)};
         }
-        if (words->name == "retired") {
+        if (words && words->name == "retired") {
             floors.erase(property);  // scripts for earlier releases may still name it
         }
     }
@@ -81,15 +126,21 @@ std::vector<std::string> share_lines(const Tally& tally) {
     return lines;
 }
 
-std::vector<std::string> shortfalls(const Tally& tally, const Floors& floors) {
+std::vector<std::string> command_lines(const CommandCounts& commands) {
+    std::vector<std::string> lines;
+    for (const auto& [name, count] : commands) {
+        lines.push_back(command_text(name, count));
+    }
+    return lines;
+}
+
+std::vector<std::string> shortfalls(const Tally& tally, const Floors& floors,
+                                    const CommandCounts& commands) {
     std::vector<std::string> found;
-    for (const auto& [property, percent] : floors) {
-        const auto row = tally.find(property);
-        if (row == tally.end()) {
-            found.push_back(property + " has a floor, but no check of it was counted");
-        } else if (100 * row->second.checked < percent * total_of(row->second)) {
-            found.push_back(share_text(property, row->second) + ", below its floor of " +
-                            std::to_string(percent) + " %");
+    for (const auto& [name, percent] : floors) {
+        if (const auto missed = is_command_name(name) ? command_shortfall(commands, name, percent)
+                                                      : property_shortfall(tally, name, percent)) {
+            found.push_back(*missed);
         }
     }
     for (const auto& [property, occasions] : tally) {

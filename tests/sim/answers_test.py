@@ -250,5 +250,52 @@ class Resets(SimulatorTest):
             self.assertEqual("HA's watchdog of 60 s would reset no node." in answer["verdict"], not stuck)
 
 
+class Commands(SimulatorTest):
+    def seed_file(self, cluster, *faults):
+        self.write("seed.toml", "seconds = 60\ntimers = 'shipped'\nfast_exclusion_ms = 3000\n" + cluster
+                   + "".join("\n[[fault]]\n" + fault.replace("; ", "\n") for fault in faults))
+
+    def counts(self):
+        """How often each command was carried out, and how often drawn."""
+        commands = self.json("run seed.toml")["commands"]
+        return {name: (count["carried_out"], count["drawn"]) for name, count in commands.items()}
+
+    def test_a_node_sleeps_and_wakes_only_while_the_others_can_write(self):
+        cluster = "nodes = 3\nlink_layer = [1, 2, 3]\nprofile = 'config-sleep-files'\n[quorum]"
+        sleep = "kind = 'sleep'; at = '15s'; for = '10s'; nodes = [3]"
+        self.seed_file(cluster, sleep)
+        self.assertEqual(self.counts(), {"sleep": (1, 1), "wake": (1, 1)})
+        self.seed_file(cluster, sleep, "kind = 'crash'; at = '5s'; for = '25s'; nodes = [1, 2]")
+        self.assertEqual(self.counts(), {"sleep": (0, 1)})
+
+    def test_the_device_is_counted_in_each_direction(self):
+        device = "kind = 'set-device'; at = '%ds'; for = '8s'; nodes = [1]; device = '%s'"
+        self.seed_file("nodes = 2\nlink_layer = [1, 2]\nprofile = 'config'\n[quorum]\ndevice_votes = 1",
+                       device % (5, "present"), device % (15, "absent"), device % (25, "present"))
+        self.assertEqual(self.counts(), {"add-device": (1, 2), "remove-device": (1, 1)})
+
+    def test_a_key_counts_once_it_is_used(self):
+        key = "kind = 'change-key'; at = '%ds'; for = '1s'; early = [1]"
+        self.seed_file("nodes = 2\nlink_layer = [1, 2]\nprofile = 'sealed'\n[quorum]", key % 10, key % 20,
+                       "kind = 'crash'; at = '18s'; for = '5s'; nodes = [1, 2]")
+        self.assertEqual(self.counts(), {"change-key": (1, 2)})
+
+    def test_a_run_fails_below_the_floor_of_a_command(self):
+        reload = "kind = 'reload'; at = '10s'; nodes = %s"
+        self.seed_file("nodes = 3\nlink_layer = [1, 2, 3]\nprofile = 'quorum'\n[quorum]", reload % [1], reload % [1, 2],
+                       "kind = 'crash'; at = '5s'; for = '10s'; nodes = [1]")
+        self.assertIn("\nreload: carried out 1 of 2 times (50 %)\n", self.text("run seed.toml --counters"))
+        self.text("run seed.toml --floor reload=50")
+        self.assertIn("(50 %), below its floor of 51 %", self.text("run seed.toml --floor reload=51", 1))
+        self.assertIn("sleep has a floor, but was never drawn", str(self.json("run seed.toml --floor sleep=0", 1)))
+
+    def test_each_command_has_a_floor_in_some_campaign(self):
+        commands = re.search("the commands are (.*)", self.attempt("run --floor add-nod=5").stderr)[1].split(", ")
+        self.assertIn("add-node", commands)
+        with open(os.path.join(SOURCE, "tests/sim/campaigns.txt")) as file:
+            floors = re.findall(r"([a-z-]+)=[1-9]", file.read())
+        self.assertEqual(set(commands), set(floors))
+
+
 if __name__ == "__main__":
     unittest.main()
