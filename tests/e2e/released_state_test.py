@@ -60,7 +60,8 @@ class StateOf905b27dc(ReleasedState):
     WHOLE = WRITTEN
 
     def test_totemd_keeps_its_records(self):
-        lab = self.cluster([harness.OURS] * 3, transport="knet", secauth=True, networks=2)
+        lab = self.cluster([harness.OURS] * 3, transport="knet", secauth=True, networks=2,
+                           totem="config_version: 1")
         lab.run(3, "cp", "-r", self.FIXTURE + "/corosync", "/var/lib")
 
         def records():
@@ -70,14 +71,20 @@ class StateOf905b27dc(ReleasedState):
         lab.wait_members([1, 2, 3], 15)
         lab.stop(3)
         self.assertLess(before, records())
+        self.assertNotRegex(lab.log(3), "cannot be read|unreadable")
 
 
+@harness.long_only  # the later releases store the same formats
 class StateOf98900dc7(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_98900dc7", 37
 
 
 class StateOf07e6ad37(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_07e6ad37", 37
+
+
+class StateOf7aa95a39(StateOf905b27dc):
+    FIXTURE, VERSION = DATA + "/release_7aa95a39", 29
 
 
 if __name__ == "__main__":

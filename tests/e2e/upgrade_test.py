@@ -8,11 +8,13 @@ import unittest
 
 import files
 import harness
+import proxmox_lab
 import slow_disk_lab
 from slow_disk_lab import FOR_EVER
 from traffic import READER, WRITER
 
 NODES = (1, 2, 3)
+VERSIONED = "config_version: 1"  # only with that do the nodes compare their corosync.conf
 
 
 class UpgradeTest(files.FilesTest):
@@ -216,25 +218,23 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
 
 
 @harness.long_only  # it builds the release first
-class UnderProxmoxLoad(slow_disk_lab.SlowDiskTest):
-    """From release a1b94d6 and back. The programs of all nodes go on writing, also of the one that restarts."""
+class LoadedUpgradeTest(slow_disk_lab.SlowDiskTest):
+    """From RELEASE and back. The programs of all nodes go on writing, also of the one that restarts."""
 
-    RELEASE = "a1b94d6"
+    RELEASE, TOTEM = None, ""
 
     def cluster(self, daemons, **options):
-        lab = super().cluster(daemons, **options)
+        lab = super().cluster(daemons, totem=self.TOTEM, **options)
         lab.programs = dict.fromkeys(lab.nodes(), harness.released(self.RELEASE))
         return lab
 
     def restart_with(self, node, programs):
         """No step fails but those of that node while it is away. Then it writes beside the others."""
         nodes, began = self.lab.nodes(), harness.now()
-        self.stop(node)
-        self.lab.stop(node)
+        self.shut_down(node)
         self.writes_go_on([other for other in nodes if other != node])
         self.lab.programs[node] = programs
-        self.lab.start(node)
-        self.start(node)
+        self.boot(node)
         self.wait_regular(nodes)
         self.writes_go_on(nodes)
         self.away.append((node, began, harness.now()))
@@ -247,8 +247,7 @@ class UnderProxmoxLoad(slow_disk_lab.SlowDiskTest):
                 if result != "ok" and not result.isdigit() and not any(
                     who == node and began - 0.01 <= float(at) <= ended for who, began, ended in self.away)]
 
-    def there_and_back(self, count, sync_ms=0):
-        self.begin(count)
+    def there_and_back(self, sync_ms=0):
         nodes, self.away = self.lab.nodes(), []
         self.syncs_take(sync_ms, *nodes)
         self.run_load("statistics")
@@ -260,12 +259,18 @@ class UnderProxmoxLoad(slow_disk_lab.SlowDiskTest):
             self.assertEqual(self.files_status(node)["saved"], [])
         self.assert_gaps(nodes, 45)
 
+
+class UnderProxmoxLoad(LoadedUpgradeTest):
+    RELEASE = "a1b94d6"
+
     def test_three_nodes(self):
-        self.there_and_back(3)
+        self.begin(3)
+        self.there_and_back()
 
     def test_four_nodes_with_backlogs(self):
         """Each cfsd starts from the backlog that the other release has left."""
-        self.there_and_back(4, FOR_EVER)
+        self.begin(4)
+        self.there_and_back(FOR_EVER)
 
 
 class UnderProxmoxLoadFrom905b27dc(UnderProxmoxLoad):
@@ -278,6 +283,30 @@ class UnderProxmoxLoadFrom98900dc7(UnderProxmoxLoad):
 
 class UnderProxmoxLoadFrom07e6ad37(UnderProxmoxLoad):
     RELEASE = "07e6ad37"
+
+
+class UnderProxmoxLoadFrom7aa95a39(UnderProxmoxLoad):
+    RELEASE, TOTEM = "7aa95a39", VERSIONED
+
+
+class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
+    RELEASE, TOTEM = "7aa95a39", VERSIONED
+
+    def shut_down(self, node):
+        """systemd first stops the units that require the ring daemon."""
+        self.lab.run(node, "pkill", "-x", "corosync-qdevic")
+        harness.wait_for("the end of corosync-qdevice",
+                         lambda: not self.lab.run(node, "pgrep", "-x", "corosync-qdevic", check=False), 30)
+        super().shut_down(node)
+
+    def restart_with(self, node, programs):
+        """Like quorate-move, it waits for all votes before the next turn."""
+        super().restart_with(node, programs)
+        harness.wait_for("the device's vote for both", lambda: self.attempt(node, "status")[1].count("A,V,") == 2, 40)
+
+    def test_each_node_writes_alone_in_the_turn_of_the_other(self):
+        self.begin_with_device()
+        self.there_and_back()
 
 
 if __name__ == "__main__":
