@@ -37,6 +37,9 @@ class ConfigRepair {
     [[nodiscard]] bool agree(std::uint32_t reference) const;
     void complete_cluster(Instant now, std::uint32_t reference);
     [[nodiscard]] bool run_command(Instant now, std::uint32_t index);
+    // For a host whose file has long been another than the tree's, though its cfsd has not refused
+    // that. Only `pvecm explain` compares the two again.
+    [[nodiscard]] bool apply_replaced_file(Instant now);
     void run(Instant now, const reconfig::rejoin::Remedy& remedy);
     void copy_file(Instant now, const reconfig::rejoin::Remedy& remedy);
 
@@ -47,6 +50,7 @@ class ConfigRepair {
     std::optional<Instant> began_;
     Instant command_at_{};
     std::uint64_t commands_ = 0;
+    bool looked_in_vain_ = false;  // since the last command
     std::optional<Instant> agreed_since_;
     std::optional<Instant> done_;
     NodeMask listed_ = 0;  // once it is done
