@@ -79,9 +79,9 @@ inline void add_promise_checkers(Recorder& recorder, const Options& options) {
         recorder.add_checker<LockExpiry>(recorder.files(), options.nodes);
         recorder.add_checker<BacklogTiming>(options);
     }
-    // With other options, or a file that is fetched, expected votes change for further reasons.
-    if (!runs_config(options) && options.quorum.downscale_to == 0 && !options.quorum.tracks_votes &&
-        options.quorum.device_votes == 0) {
+    // With these, a reload has a number of its own to expect.
+    if (options.quorum.downscale_to == 0 && !options.quorum.tracks_votes &&
+        options.quorum.expected_votes == 0) {
         recorder.add_checker<LastingOverride>(options.nodes);
     }
     if (migrates(options) && options.networks.detection.count() != 0) {

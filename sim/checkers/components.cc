@@ -12,6 +12,7 @@ namespace sim {
 Components::Components(Findings& findings, const Options& options)
     : Conditional("components", findings),
       options_(options),
+      file_(first_config(options)),
       nodes_(options.nodes),
       graph_(graph_with(options.nodes, {})),
       graph_before_(graph_),
@@ -71,19 +72,19 @@ void Components::on(const ContactChanged& event) {
 }
 
 bool Components::majority(NodeMask nodes) const {
-    return options_.two_node || 2 * options_.votes.of_all(nodes) >
-                                    options_.votes_of_all() + options_.quorum.device_votes;
+    const bool one_suffices = either_of_two(options_, file_) && file_.total() <= 2;
+    return file_.votes_of(nodes) > (one_suffices ? 0 : file_.total() / 2);
 }
 
 bool Components::may_have_quorum(NodeMask nodes) const {
-    const ClusterConfig file = first_config(options_);
-    const std::uint32_t tie = breaks_ties(options_, file) ? 1 : 0;
-    return majority(nodes) || file.votes_of(nodes) + file.device_votes + tie > file.total() / 2;
+    const std::uint32_t tie = breaks_ties(options_, file_) ? 1 : 0;
+    return majority(nodes) || file_.votes_of(nodes) + file_.device_votes + tie > file_.total() / 2;
 }
 
 void Components::on_resume(Instant now) {
     since_ = Since::kAnything;
     disturbed_at_ = now;
+    unmet_ = 0;
 }
 
 bool Components::needed_relay(std::uint32_t node) const {
@@ -120,7 +121,7 @@ void Components::on(const Configured& event) {
                 "excluded " + members_text(excluded) + " for a stall of less than 0.8 of " +
                     text(Duration{options_.networks.detection}));
     }
-    if (event.members == all_nodes(options_.nodes)) {
+    if (event.members == file_.listed) {
         unmet_ &= ~mask_of(event.where.node);
     }
     node.ring = event.ring;
@@ -147,7 +148,7 @@ void Components::follow_change(Instant at) {
     // A node that starts behind a one-way cut takes the nodes that it only hears for a corosync,
     // unless it meets them through others. All nodes first boot within half a second.
     const bool booting = at < Instant{std::chrono::milliseconds{500}};
-    const NodeMask running = booting ? all_nodes(options_.nodes) : alive_ & ~paused_;
+    const NodeMask running = booting ? file_.listed : alive_ & ~paused_;
     if ((unmet_ & alive_) != 0 && has_one_way_link(graph_) && !connects(graph_, running)) {
         suspend();
     }

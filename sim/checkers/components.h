@@ -25,6 +25,7 @@ class Components : public Conditional {
     void on(const ContactChanged& event) override;
     void on(const QuorumView& event) override;
     void on(const Woke& event) override { advance(event.where.at); }
+    void on_file(const ClusterConfig& file) override { file_ = file; }
 
   private:
     // What has happened since the rings were last found to be right.
@@ -58,6 +59,7 @@ class Components : public Conditional {
     [[nodiscard]] bool too_early(Instant now) const;
 
     Options options_;
+    ClusterConfig file_;
     std::vector<Node> nodes_;
     Graph graph_;
     Graph graph_before_;                             // until the last change is processed

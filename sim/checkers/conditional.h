@@ -19,9 +19,11 @@ class Conditional : public Checker {
         on_resume(now);
     }
     [[nodiscard]] bool suspended() const noexcept { return suspended_; }
+    // Before it resumes: all nodes run this corosync.conf, in place of the one that it knew.
+    virtual void on_file(const ClusterConfig& /*file*/) {}
 
   protected:
-    // All nodes are in one ring. Deadlines begin anew.
+    // All listed nodes are in one ring. Deadlines begin anew.
     virtual void on_resume(Instant now) = 0;
 
     bool applies(const char* property, const char* excuse = nullptr) {

@@ -53,6 +53,7 @@ void ConfigReloads::on(const ConfigLoaded& event) {
         node.former_version = event.config.version;
     } else if (!before.same_votes(event.config)) {
         node.former_version = std::min(before.version, event.config.version);
+        node.loaded_at = event.where.at;
         Ring& ring = rings_[node.view.node_ring];
         ring.orderly = ring.orderly && !node.view.synchronising && !node.leaves_ring;
         add_file(ring, event.config);
@@ -96,19 +97,36 @@ void ConfigReloads::on(const QuorumView& event) {
     }
 }
 
+bool ConfigReloads::was_awaited_in_vain(const ClusterConfig& file, const QuorumView& view,
+                                        const Ring& ring) const {
+    const auto written = written_at_.find(file.identity());
+    if (written == written_at_.end() || view.where.at < written->second + kReloadWaitsFor) {
+        return false;
+    }
+    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
+        const NodeMask member = view.members & mask_of(index);
+        const auto gives_fewer = [&](const ClusterConfig& older) {
+            return older.version < file.version && older.votes_of(member) < file.votes_of(member);
+        };
+        const Node& node = nodes_[index];
+        const bool late =
+            node.file.version < file.version || node.loaded_at >= written->second + kReloadWaitsFor;
+        if (late && std::ranges::any_of(ring.files, gives_fewer)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void ConfigReloads::check_kept(const QuorumView& view, const Ring& ring) {
-    bool waited = false;
     for (const ClusterConfig& file : ring.files) {
         if ((view.members & ~file.listed) != 0 || 2 * file.votes_of(view.members) <= file.total()) {
             return;
         }
     }
-    for (const ClusterConfig& file : ring.files) {
-        const auto written = written_at_.find(file.identity());
-        const bool is_new = file.version > ring.files.front().version;
-        waited = waited || (is_new && written != written_at_.end() &&
-                            view.where.at >= written->second + kReloadWaitsFor);
-    }
+    const bool waited = std::ranges::any_of(ring.files, [&](const ClusterConfig& file) {
+        return was_awaited_in_vain(file, view, ring);
+    });
     const char* const excuse = waited && !view.keeps_votes() ? "a member that loads late" : nullptr;
     if (applies("K7", excuse) && !view.keeps_votes()) {
         violate(view.where, "K7",

@@ -28,6 +28,7 @@ class ConfigReloads : public Checker {
     struct Node {
         ClusterConfig file;
         std::uint32_t former_version = 0;  // of the last file with other votes, in this life
+        Instant loaded_at{};               // its present votes
         QuorumView view;
         bool set_votes = false;    // at run time, in this life
         bool leaves_ring = false;  // it is in a transitional configuration
@@ -41,6 +42,9 @@ class ConfigReloads : public Checker {
     };
 
     static void add_file(Ring& ring, const ClusterConfig& file);
+    // A member that gains votes by this file had not loaded it when the others stopped waiting.
+    [[nodiscard]] bool was_awaited_in_vain(const ClusterConfig& file, const QuorumView& view,
+                                           const Ring& ring) const;
     void check_kept(const QuorumView& view, const Ring& ring);
     void check_old_votes(const QuorumView& view, const Ring& ring);
     void check_one_file(const QuorumView& view, const Ring& ring);

@@ -47,6 +47,7 @@ Failover::Failover(Findings& findings, const Options& options)
                       longest_token_wait(options) > kSkewMax),
       state_(options.networks.count, options.nodes),
       nodes_(options.nodes),
+      listed_(all_nodes(options.nodes) & ~options.quorum.unlisted),
       unclean_until_(1, options.nodes),
       clean_since_(options.networks.count, options.nodes) {
     for (const Direction pair : all_directions(1, options.nodes)) {
@@ -55,12 +56,13 @@ Failover::Failover(Findings& findings, const Options& options)
 }
 
 bool Failover::is_steady(Instant now) const {
-    return !suspended() && in_whole_ring_ == all_nodes(state_.nodes) &&
-           now >= formed_at_ + kSettling && pairs_work_from_ && now >= *pairs_work_from_;
+    return !suspended() && in_whole_ring_ == listed_ && now >= formed_at_ + kSettling &&
+           pairs_work_from_ && now >= *pairs_work_from_;
 }
 
 // The nodes may remember losses on any path.
 void Failover::on_resume(Instant now) {
+    in_whole_ring_ = listed_;
     pairs_work_from_ = pairs_work_from_ ? std::optional(now + formation_) : std::nullopt;
     all_clean_since_ = all_clean_since_ ? std::optional(now) : std::nullopt;
     for (const Direction path : all_directions(state_.networks, state_.nodes)) {
@@ -125,7 +127,7 @@ Duration Failover::stall_limit(Instant now) const {
 }
 
 void Failover::on(const Configured& event) {
-    if (event.regular && event.members == all_nodes(state_.nodes)) {
+    if (event.regular && event.members == listed_) {
         in_whole_ring_ |= mask_of(event.where.node);
         formed_at_ = event.where.at;
         applies("N3");

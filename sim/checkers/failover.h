@@ -24,6 +24,7 @@ class Failover : public Conditional {
     void on(const TokenArrived& event) override;
     void on(const TokenSent& event) override;
     void on(const TokenTaken& event) override;
+    void on_file(const ClusterConfig& file) override { listed_ = file.listed; }
 
   private:
     struct Node {
@@ -51,6 +52,7 @@ class Failover : public Conditional {
     bool steady_latency_;
     NetworkState state_;
     std::vector<Node> nodes_;
+    NodeMask listed_;
     NodeMask in_whole_ring_ = 0;
     Instant formed_at_{};
     std::optional<Instant> pairs_work_from_ = Instant{};

@@ -89,6 +89,9 @@ void KnownVotes::on(const QuorumView& event) {
     }
     // Only the node itself shows when votes that were set at run time have reached it.
     const ClusterConfig& file = votes_.of(index);
+    if (!node.set_to && event.members == file.listed && event.expected == file.total()) {
+        node.most = 0;
+    }
     std::uint32_t in_force = 0;
     for (std::uint32_t member = 0; member < nodes_.size(); ++member) {
         if ((event.members & file.listed & mask_of(member)) != 0) {

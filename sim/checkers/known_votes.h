@@ -44,7 +44,7 @@ class KnownVotes {
         std::uint32_t at_start = 0;
         std::uint32_t seen = 0;                 // in this ring
         std::optional<std::uint32_t> set_to{};  // its own votes, until it loads a file
-        std::uint32_t most = 0;                 // those that it was given in this life
+        std::uint32_t most = 0;                 // that it was given, until all are without them
     };
 
     void command(std::uint32_t node, std::uint32_t votes);

@@ -127,9 +127,11 @@ void Lease::leave_out(const QuorumView& ring, std::uint32_t index) {
     }
 }
 
-bool Lease::has_ended(const QuorumView& ring) const {
+bool Lease::has_ended(const Exclusion& by, std::uint32_t node) const {
     for (std::uint32_t member = 0; member < options_.nodes; ++member) {
-        if ((ring.members & mask_of(member)) != 0 && nodes_[member].view.quorate) {
+        const QuorumView& view = nodes_[member].view;
+        if ((by.ring.members & mask_of(member)) != 0 && view.quorate &&
+            (by.cause != nullptr || cause_of_two_sides(view, node) == nullptr)) {
             return false;
         }
     }
@@ -140,9 +142,10 @@ void Lease::on(const QuorumView& event) {
     overridden_.on(event, votes_.of(event.where.node).listed);
     known_.on(event);
     Node& self = nodes_[event.where.node];
-    // An older ring may gain quorum by new votes, once the newer one has ended its own.
+    // An older ring may gain quorum by new votes, once the newer one has ended its own. If
+    // that goes on under an override, it is judged as an exclusion with that cause.
     for (auto& by : self.left_out_by) {
-        if (event.quorate && !self.view.quorate && by && has_ended(by->ring)) {
+        if (event.quorate && !self.view.quorate && by && has_ended(*by, event.where.node)) {
             by.reset();
         }
     }

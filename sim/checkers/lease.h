@@ -61,8 +61,8 @@ class Lease : public Checker {
         return Duration{options_.networks.detection} * 10 / 9;
     }
     void leave_out(const QuorumView& ring, std::uint32_t index);
-    // None of its members is quorate, in a run that changes the votes.
-    [[nodiscard]] bool has_ended(const QuorumView& ring) const;
+    // In a run that changes the votes, no member of its ring still has such a quorum.
+    [[nodiscard]] bool has_ended(const Exclusion& by, std::uint32_t node) const;
     void check(std::uint32_t index, Instant now);
 
     Options options_;

@@ -42,6 +42,7 @@ PathHealth::PathHealth(Findings& findings, const Options& options)
       directions_(all_directions(options.networks.count, options.nodes)),
       state_(options.networks.count, options.nodes),
       history_(options.networks.count, options.nodes),
+      down_(options.quorum.unlisted),
       last_token_(options.nodes) {}
 
 std::string PathHealth::name_of(Direction path) {

@@ -83,7 +83,7 @@ class PathHealth : public Conditional {
     std::vector<Direction> directions_;
     NetworkState state_;
     PerDirection<History> history_;
-    NodeMask down_ = 0;
+    NodeMask down_;
     std::optional<Instant> pairs_work_since_ = Instant{};
     NodeMask passing_token_ = 0;  // the next token datagram of these nodes is the first copy
     Where passed_{};              // the last token, for its copies

@@ -90,7 +90,6 @@ void PathUse::begin(const Fault& fault) {
         Reports& reports = reports_[path];
         reports.was_healthy =
             reports.sender.fault == PathFault::kNone && reports.receiver.fault == PathFault::kNone;
-        broken_ = reports.was_healthy ? broken_ : fault::Paths{};
     }
 }
 
@@ -165,7 +164,8 @@ void PathUse::on(const DatagramSent& event) {
     for (std::uint32_t to = 0; to < options_.nodes && good != 0; ++to) {
         const Direction path{event.network, from, to};
         if (to != from && (event.to == totem::kNoNode || event.to == id_of(to)) &&
-            hits(broken_, path) && reports_[path].sender.fault != PathFault::kNone &&
+            hits(broken_, path) && reports_[path].was_healthy &&
+            reports_[path].sender.fault != PathFault::kNone &&
             ++misrouted_ > kMisroutedMax * options_.nodes) {
             miss(event.where, "N16",
                  "keeps sending messages over " + path_text(path) +

@@ -1,6 +1,7 @@
 #include "sim/checkers/premises.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <cstdlib>
 #include <span>
 
@@ -15,6 +16,7 @@
 #include "sim/checkers/slow_line.h"
 #include "sim/model/profile.h"
 #include "sim/model/promise.h"
+#include "sim/model/quorum_rules.h"
 
 namespace sim {
 
@@ -22,55 +24,77 @@ namespace {
 
 using CoversFault = bool (*)(const Fault&);
 
-// The checkers know only the first corosync.conf.
-bool changes_file(const Fault& fault) {
-    return fault.is<fault::AddNode, fault::RemoveNode, fault::SetVotes, fault::EditOptions,
-                    fault::EditByHand, fault::Sleep, fault::Restore, fault::SetDevice,
-                    fault::CmapExpected, fault::QuorumtoolVotes>();
-}
+// Whether a promise depends on which nodes are a majority.
+enum class Majorities : std::uint8_t { kIgnored, kNeeded };
 
-// Suspends a checker when a fault begins that its promise does not cover, and resumes it once the
-// cluster has got over all such faults.
+// Suspends a checker when a fault begins that its promise does not cover, or when a node goes by
+// other votes than the checker. It resumes it once the cluster has got over all that.
 class Premise : public Checker {
   public:
-    Premise(Findings& findings, const Options& options, Conditional& checker, CoversFault covers)
+    Premise(Findings& findings, const Options& options, Conditional& checker, CoversFault covers,
+            Majorities majorities)
         : Checker("premise", findings),
           checker_(&checker),
           covers_(covers),
+          majorities_(majorities),
+          file_(first_config(options)),
           recovery_(options),
           heal_at_(options.heal_at) {}
 
     using Checker::on;
     void on(const FaultChanged& event) override {
-        if (covers_(*event.fault)) {
-            return;
-        }
-        recovery_.on(event);
-        checker_->suspend();
-        if (changes_file(*event.fault)) {
-            checker_->retire();
-            retire();
+        if (!covers_(*event.fault)) {
+            recovery_.on(event);
+            checker_->suspend();
         }
     }
+    // An edit may reach a node long after its command has ended.
+    void on(const ConfigLoaded& event) override {
+        recovery_.on(event);
+        const ClusterConfig& loaded = event.config;
+        const bool listed = (loaded.listed & mask_of(event.where.node)) != 0;
+        if (!listed || !loaded.same_votes(file_) ||
+            (text_id(loaded) != text_id(file_) && !covers_({.kind = fault::EditOptions{}}))) {
+            checker_->suspend();
+        }
+    }
+    // An option or a number in the file may change the expected votes without any command.
+    void on(const QuorumView& event) override {
+        recovery_.on(event);
+        if (majorities_ == Majorities::kNeeded && event.members != 0 &&
+            event.expected != file_.total()) {
+            checker_->suspend();
+        }
+    }
+    void on(const QuorumInput& event) override { recovery_.on(event); }
     void on(const Started& event) override { recovery_.on(event); }
     void on(const Failed& event) override { recovery_.on(event); }
     void on(const StateChanged& event) override { recovery_.on(event); }
     void on(const Configured& event) override { recovery_.on(event); }
     void on(const ContactChanged& event) override { recovery_.on(event); }
-    void on(const QuorumView& event) override { recovery_.on(event); }
     void on(const Woke& event) override {
         const Instant now = event.where.at;
         if (checker_->suspended() && now >= heal_at_) {  // the world checks its own phases
             checker_->retire();
             retire();
         } else if (checker_->suspended() && recovery_.is_complete(now)) {
-            checker_->resume(now);
+            resume(now);
         }
     }
 
   private:
+    void resume(Instant now) {
+        if (text_id(recovery_.file()) != text_id(file_)) {
+            file_ = recovery_.file();
+            checker_->on_file(file_);
+        }
+        checker_->resume(now);
+    }
+
     Conditional* checker_;
     CoversFault covers_;
+    Majorities majorities_;
+    ClusterConfig file_;  // that the checker goes by
     Recovery recovery_;
     Instant heal_at_;
 };
@@ -112,7 +136,7 @@ bool is_clean_silence(const Fault& fault) {
            fault.is<fault::Crash, fault::Pause, fault::HostPause>();
 }
 
-// Which nodes have quorum, and which may write, still follows from the first corosync.conf.
+// Which nodes have quorum, and which may write, still follows from one corosync.conf.
 bool keeps_settings(const Fault& fault) {
     return !fault.is<fault::Expect, fault::AddNode, fault::RemoveNode, fault::SetVotes,
                      fault::EditByHand, fault::Sleep, fault::Restore, fault::SetToken,
@@ -133,16 +157,12 @@ bool has_sound_hosts(const Options& options) {
                                [](std::int32_t ppm) { return std::abs(ppm) <= kDriftPpmMost; });
 }
 
-bool has_fixed_votes(const QuorumOptions& quorum) {
-    return quorum.last_man_standing.count() == 0 && quorum.downscale_to == 0 &&
-           quorum.expected_votes == 0;
-}
-
 }  // namespace
 
 void add_conditional_checkers(Recorder& recorder, const Options& options) {
-    const auto limit = [&](Conditional& checker, CoversFault covers) {
-        recorder.add_checker<Premise>(options, checker, covers);
+    const auto limit = [&](Conditional& checker, CoversFault covers,
+                           Majorities majorities = Majorities::kIgnored) {
+        recorder.add_checker<Premise>(options, checker, covers, majorities);
     };
     if (options.usual_cluster) {
         limit(recorder.add_checker<SlowLineService>(), is_return_behind_line);
@@ -153,18 +173,15 @@ void add_conditional_checkers(Recorder& recorder, const Options& options) {
     if (has_promises(options) && options.networks.count > 1) {
         recorder.add_checker<PathUse>(options);
     }
-    if (has_fixed_votes(options.quorum)) {
+    // A file that states the expected votes does not raise them with its node list.
+    if (options.quorum.downscale_to == 0 && options.quorum.expected_votes == 0) {
         recorder.add_checker<RaisedVotes>(options);
     }
     // The other promises are those of a cluster in which all nodes run totemd.
-    const QuorumOptions& quorum = options.quorum;
-    if (options.networks.link_layer != all_nodes(options.nodes) || migrates(options) ||
-        quorum.unlisted != 0) {
+    if (options.networks.link_layer != all_nodes(options.nodes) || migrates(options)) {
         return;
     }
-    if (has_fixed_votes(quorum)) {
-        limit(recorder.add_checker<Quarantine>(options), keeps_settings);
-    }
+    limit(recorder.add_checker<Quarantine>(options), keeps_settings, Majorities::kNeeded);
     if (!has_sound_hosts(options)) {
         return;
     }
@@ -172,9 +189,7 @@ void add_conditional_checkers(Recorder& recorder, const Options& options) {
         limit(recorder.add_checker<Failover>(options), hits_only_paths);
         limit(recorder.add_checker<PathHealth>(options), hits_only_paths);
     }
-    if (has_fixed_votes(quorum)) {
-        limit(recorder.add_checker<Components>(options), is_clean_silence);
-    }
+    limit(recorder.add_checker<Components>(options), is_clean_silence, Majorities::kNeeded);
 }
 
 }  // namespace sim

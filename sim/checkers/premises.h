@@ -1,5 +1,5 @@
 // Some promises hold only for certain clusters, and under certain faults. Their checkers run in
-// every such cluster, whatever its profile, until the first fault that their promise leaves out.
+// every such cluster, whatever its profile, and pause for what their promise leaves out.
 #pragma once
 
 #include "sim/model/options.h"

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "sim/model/quarantine_faults.h"
+#include "sim/model/quorum_rules.h"
 
 namespace sim {
 
@@ -15,18 +16,17 @@ constexpr int kRotationsOfANewRing = 20;
 
 // A fault of the line between a minority and all others makes that minority sick. Any other makes
 // both of its ends sick, since either may be the one that a quorum does without.
-NodeMask behind_line(const Options& options, const fault::Paths& line) {
-    const bool splits = (line.from ^ line.to) == all_nodes(options.nodes);
+NodeMask behind_line(const ClusterConfig& file, const fault::Paths& line) {
+    const bool splits = ((line.from ^ line.to) & file.listed) == file.listed;
     for (const NodeMask end : {line.from, line.to}) {
-        if (splits &&
-            2 * options.votes.of_all(end) + options.quorum.device_votes < options.votes_of_all()) {
+        if (splits && 2 * file.votes_of(end) + file.device_votes < file.node_votes()) {
             return end;
         }
     }
     return line.from | line.to;
 }
 
-NodeMask made_sick_by(const Options& options, const Fault& fault) {
+NodeMask made_sick_by(const ClusterConfig& file, const Fault& fault) {
     // A write needs several syncs, and a new ring several more.
     constexpr std::chrono::seconds kSyncMost{2};
     const auto* const disk = fault.as<fault::SlowDisk>();
@@ -38,7 +38,7 @@ NodeMask made_sick_by(const Options& options, const Fault& fault) {
     return std::visit(
         [&](const auto& kind) {
             if constexpr (requires { kind.paths; }) {
-                return behind_line(options, kind.paths);
+                return behind_line(file, kind.paths);
             } else {
                 return fault.nodes();
             }
@@ -51,14 +51,15 @@ NodeMask made_sick_by(const Options& options, const Fault& fault) {
 Quarantine::Quarantine(Findings& findings, const Options& options)
     : Conditional("quarantine", findings),
       options_(options),
+      file_(first_config(options)),
       nodes_(options.nodes),
       recovery_(options),
-      majorities_(options),
-      sound_(all_nodes(options.nodes)),
-      writers_(options.files.on ? sound_ & ~options.files.readers : 0) {}
+      majorities_(file_, options.networks.count),
+      sound_(file_.listed),
+      writers_(options.files.on ? all_nodes(options.nodes) & ~options.files.readers : 0) {}
 
 void Quarantine::on(const FaultChanged& event) {
-    const NodeMask sick = made_sick_by(options_, *event.fault);
+    const NodeMask sick = made_sick_by(file_, *event.fault);
     if (sick == 0) {
         if (const auto* const line = event.fault->as<fault::Latency>();
             line != nullptr && event.begins) {
@@ -78,7 +79,7 @@ void Quarantine::on(const FaultChanged& event) {
     changed_at_ = event.where.at;
     const auto* const loss = event.fault->as<fault::Loss>();
     heavy_loss_ = event.begins && loss != nullptr && loss->per_mille >= kHeavyLossPerMille &&
-                  !loss->paths.network && (sick | sound_) == all_nodes(options_.nodes);
+                  !loss->paths.network && (file_.listed & ~(sick | sound_)) == 0;
 }
 
 void Quarantine::on(const ContactChanged& event) {
@@ -104,9 +105,8 @@ void Quarantine::on(const StateChanged& event) {
 
 void Quarantine::on(const FileStatus& event) {
     const cfs::Status& status = *event.status;
-    nodes_[event.where.node].has_all = status.obstacle == cfs::Obstacle::kNone &&
-                                       !status.override_epoch &&
-                                       status.synced.size() == nodes_.size();
+    const bool regular = status.obstacle == cfs::Obstacle::kNone && !status.override_epoch;
+    nodes_[event.where.node].in_step = regular ? status.synced.size() : 0;
 }
 
 // A write counts only if it could have come too late.
@@ -129,12 +129,20 @@ void Quarantine::on(const Woke& event) {
     if (event.where.at >= Instant{options_.heal_at}) {  // the world checks its own phases
         return;
     }
-    if (sound_ != all_nodes(options_.nodes) && has_recovered(event.where.at)) {
+    if (sound_ != file_.listed && has_recovered(event.where.at)) {
         forget_faults(event.where.at);
     }
     check_writes(event.where);
     check_ended(event.where);
     check_heavy_loss(event.where);
+}
+
+// A write needs a majority of the old votes too, until the replicas have met by the new ones.
+void Quarantine::on_file(const ClusterConfig& file) {
+    file_ = file;
+    majorities_ = SoundMajorities(file, options_.networks.count);
+    majorities_.clear();
+    sound_ = 0;
 }
 
 void Quarantine::on_resume(Instant now) {
@@ -148,8 +156,9 @@ bool Quarantine::has_recovered(Instant now) const {
     for (std::uint32_t index = 0; recovered && options_.files.on && index < nodes_.size();
          ++index) {
         const Node& node = nodes_[index];
-        recovered =
-            node.has_all && (node.wrote_at > changed_at_ || (writers_ & mask_of(index)) == 0);
+        const bool has_written = node.wrote_at > changed_at_ || (writers_ & mask_of(index)) == 0;
+        recovered = (file_.listed & mask_of(index)) == 0 ||
+                    (node.in_step == count_of(file_.listed) && has_written);
     }
     return recovered;
 }
@@ -161,7 +170,7 @@ void Quarantine::forget_faults(Instant now) {
             nodes_[index].judged_from = now;
         }
     }
-    sound_ = all_nodes(options_.nodes);
+    sound_ = file_.listed;
     majorities_.reset();
 }
 

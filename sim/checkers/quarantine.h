@@ -30,16 +30,19 @@ class Quarantine : public Conditional {
     void on(const StateChanged& event) override;
     void on(const Configured& event) override { recovery_.on(event); }
     void on(const QuorumView& event) override { recovery_.on(event); }
+    void on(const QuorumInput& event) override { recovery_.on(event); }
+    void on(const ConfigLoaded& event) override { recovery_.on(event); }
     void on(const FileStatus& event) override;
-    void on(const FilesFailed& event) override { nodes_[event.where.node].has_all = false; }
+    void on(const FilesFailed& event) override { nodes_[event.where.node].in_step = 0; }
     void on(const FileAnswered& event) override;
     void on(const Woke& event) override;
+    void on_file(const ClusterConfig& file) override;
 
   private:
     struct Node {
         Instant wrote_at{};
         Instant judged_from{};
-        bool has_all = false;  // it is writable, and all replicas are in step
+        std::size_t in_step = 0;  // replicas, while it is writable without an override
     };
 
     void on_resume(Instant now) override;
@@ -56,6 +59,7 @@ class Quarantine : public Conditional {
     void check_heavy_loss(const Where& where);
 
     Options options_;
+    ClusterConfig file_;
     std::vector<Node> nodes_;
     Recovery recovery_;  // from the faults that make nodes sick
     SoundMajorities majorities_;

@@ -20,6 +20,7 @@ class RaisedVotes : public Checker {
     RaisedVotes(Findings& findings, const Options& options)
         : Checker("raised-votes", findings),
           total_(first_config(options).total()),
+          shrinks_(options.quorum.last_man_standing.count() != 0),
           nodes_(options.nodes) {}
 
     using Checker::on;
@@ -35,13 +36,19 @@ class RaisedVotes : public Checker {
         Node& node = nodes_[event.where.node];
         node = {node.view, total_, event.reload ? total_ : 0};
         listed_ = event.config.listed;
+        left_out_ &= event.reload ? left_out_ : ~mask_of(event.where.node);
     }
     // A quorate node that joins may bring the votes of an older file.
     void on(const Configured& event) override {
         Node& node = nodes_[event.where.node];
         node = {node.view, node.loaded, event.joined != 0 ? 0 : node.due};
     }
-    void on(const QuorumView& event) override { nodes_[event.where.node].view = event; }
+    void on(const QuorumView& event) override {
+        const QuorumView before = std::exchange(nodes_[event.where.node].view, event);
+        if (shrinks_ && event.expected < before.expected) {
+            suspend();
+        }
+    }
     void on(const GroupSaid& event) override {
         Node& node = nodes_[event.at.where.node];
         if (!node.message && !node.view.synchronising) {
@@ -55,8 +62,12 @@ class RaisedVotes : public Checker {
         }
         node.message.reset();
         ++node.round_trips;
-        lowered_ = lowered_ && !all_agree();
-        if (!lowered_ && node.round_trips >= kRoundTrips && node.view.expected < node.due) {
+        if ((lowered_ || left_out_ != 0) && all_agree()) {
+            left_out_ = (lowered_ ? ~NodeMask{0} : left_out_) & ~listed_;
+            lowered_ = false;
+        }
+        const bool judged = !lowered_ && (left_out_ & mask_of(event.at.where.node)) == 0;
+        if (judged && node.round_trips >= kRoundTrips && node.view.expected < node.due) {
             violate(event.at.where, "Q9",
                     "still expects " + std::to_string(node.view.expected) +
                         " votes after it has reloaded a file with " + std::to_string(node.due));
@@ -93,7 +104,9 @@ class RaisedVotes : public Checker {
 
     bool lowered_ = false;
     NodeMask listed_ = 0;
-    std::uint32_t total_;  // of the file that was loaded last
+    NodeMask left_out_ = 0;  // by the file that was agreed on; they may still run an override
+    std::uint32_t total_;    // of the file that was loaded last
+    bool shrinks_;           // by last_man_standing
     std::vector<Node> nodes_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 #include <variant>
 
 #include "sim/model/quorum_rules.h"
@@ -35,12 +36,36 @@ Duration aftermath(const Fault& fault) {
 
 Recovery::Recovery(const Options& options)
     : nodes_(options.nodes),
-      votes_(first_config(options).total()),
+      files_(options.nodes, first_config(options)),
       notice_(Duration{options.ring.token} * 5 / 4) {}
 
 void Recovery::on(const FaultChanged& event) {
     faults_ += event.begins ? 1 : -1;
     calm_from_ = std::max(calm_from_, event.where.at + aftermath(*event.fault) + notice_);
+}
+
+void Recovery::on(const Started& event) {
+    nodes_[event.where.node] = {};
+    running_ |= mask_of(event.where.node);
+}
+
+void Recovery::on(const Failed& event) {
+    nodes_[event.where.node] = {};
+    running_ &= ~mask_of(event.where.node);
+}
+
+void Recovery::on(const ConfigLoaded& event) {
+    const ClusterConfig before = std::exchange(files_[event.where.node], event.config);
+    if (std::exchange(nodes_[event.where.node].own_votes, false) ||
+        text_id(before) != text_id(event.config)) {
+        calm_from_ = std::max(calm_from_, event.where.at + notice_);
+    }
+}
+
+void Recovery::on(const QuorumInput& event) {
+    if (event.kind == QuorumInput::Kind::kOwnVotes) {
+        nodes_[event.where.node].own_votes = true;
+    }
 }
 
 void Recovery::on(const StateChanged& event) {
@@ -64,16 +89,31 @@ void Recovery::on(const ContactChanged& event) {
 }
 
 void Recovery::on(const QuorumView& event) {
-    nodes_[event.where.node].has_all_votes =
-        event.quorate && !event.synchronising && event.expected == votes_;
+    nodes_[event.where.node].quorate = event.quorate && !event.synchronising;
+    nodes_[event.where.node].expected = event.expected;
+}
+
+const ClusterConfig& Recovery::file() const {
+    return files_.at(count_of(~running_ & (running_ - 1)));
+}
+
+bool Recovery::has_settled(std::uint32_t index, const ClusterConfig& file) const {
+    const Node& node = nodes_[index];
+    return node.members == file.listed && node.quarantines == 0 && node.quorate &&
+           !node.own_votes && node.expected.value_or(file.total()) == file.total() &&
+           text_id(files_[index]) == text_id(file);
 }
 
 bool Recovery::is_complete(Instant now) const {
-    const NodeMask all = all_nodes(static_cast<std::uint32_t>(nodes_.size()));
-    return faults_ == 0 && now >= calm_from_ &&
-           std::ranges::all_of(nodes_, [all](const Node& node) {
-               return node.members == all && node.quarantines == 0 && node.has_all_votes;
-           });
+    if (faults_ != 0 || now < calm_from_ || running_ == 0) {
+        return false;
+    }
+    const ClusterConfig& shared = file();
+    bool complete = running_ == shared.listed && (shared.asleep | shared.keepers) == 0;
+    for (std::uint32_t index = 0; complete && index < nodes_.size(); ++index) {
+        complete = (running_ & mask_of(index)) == 0 || has_settled(index, shared);
+    }
+    return complete;
 }
 
 }  // namespace sim

@@ -32,22 +32,19 @@ fault::Paths lines_of(const Fault& fault, NodeMask all) {
 
 }  // namespace
 
-SoundMajorities::SoundMajorities(const Options& options)
-    : votes_(options.votes),
-      total_(options.votes_of_all() + options.quorum.device_votes),
-      nodes_(all_nodes(options.nodes)),
-      networks_((NetworkMask{1} << options.networks.count) - 1) {
+SoundMajorities::SoundMajorities(const ClusterConfig& file, std::uint32_t networks)
+    : file_(file), networks_((NetworkMask{1} << networks) - 1) {
     reset();
 }
 
 void SoundMajorities::reset() {
     sound_networks_ = networks_;
     masked_.clear();
-    sets_.assign(is_majority(nodes_) ? 1 : 0, nodes_);
+    sets_.assign(is_majority(file_.listed) ? 1 : 0, file_.listed);
 }
 
 bool SoundMajorities::is_majority(NodeMask nodes) const {
-    return 2 * votes_.of_all(nodes) > total_;
+    return 2 * file_.votes_of(nodes) > file_.total();
 }
 
 bool SoundMajorities::include(std::uint32_t node) const {
@@ -55,7 +52,7 @@ bool SoundMajorities::include(std::uint32_t node) const {
 }
 
 void SoundMajorities::add(const Fault& fault) {
-    const fault::Paths line = lines_of(fault, nodes_);
+    const fault::Paths line = lines_of(fault, file_.listed);
     if (!line.network) {
         part(line);
         return;

@@ -12,12 +12,14 @@ namespace sim {
 
 class SoundMajorities {
   public:
-    explicit SoundMajorities(const Options& options);
+    SoundMajorities(const ClusterConfig& file, std::uint32_t networks);
 
     // It hits a line, or else its nodes. Contact lasts until every network has had a fault.
     void add(const Fault& fault);
     // All nodes are sound again.
     void reset();
+    // None is, until then.
+    void clear() { sets_.clear(); }
 
     [[nodiscard]] const std::vector<NodeMask>& sets() const noexcept { return sets_; }
     [[nodiscard]] bool include(std::uint32_t node) const;
@@ -26,9 +28,7 @@ class SoundMajorities {
   private:
     void part(const fault::Paths& line);
 
-    Votes votes_;
-    std::uint32_t total_;
-    NodeMask nodes_;
+    ClusterConfig file_;
     NetworkMask networks_;
     NetworkMask sound_networks_ = 0;
     std::vector<fault::Paths> masked_;  // by a sound network

@@ -109,7 +109,7 @@ std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& 
         const NodeMask self = mask_of_ids({&node.id, 1});
         return node.votes != config.votes_of(self) || (config.listed & self) == 0;
     };
-    if (facts.votes.two_node || std::ranges::any_of(facts.nodes, has_other_votes) ||
+    if (std::ranges::any_of(facts.nodes, has_other_votes) ||
         host.stack()->highest_expected() != config.total()) {
         return std::nullopt;
     }
@@ -125,8 +125,8 @@ std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& 
     }
     for (const NodeId id : facts.members()) {
         const NodeMask rest = working & ~mask_of_ids({&id, 1});
-        const bool tie =
-            config.device_votes == 0 && (rest & mask_of(host.stack()->tie_break())) != 0;
+        const bool tie = config.device_votes == 0 &&
+                         (facts.votes.two_node || (rest & mask_of(host.stack()->tie_break())) != 0);
         const std::uint32_t votes =
             config.votes_of(rest) + (device_votes ? config.device_votes : 0);
         if (2 * votes + (tie ? 1 : 0) <= config.total() &&

@@ -37,7 +37,7 @@ void add_true_votes(const SimNode& host, NodeMask self, const Options& options,
                        expected == count_of(config.listed) && expected == config.total() &&
                        expected == configured &&
                        ballot.tally().total == count_of(config.listed & ~missing) &&
-                       !options.two_node && !options.quorum.tie_breaker.on();
+                       !options.quorum.tie_breaker.on();
     entries.push_back({Cause::kLowRedundancy, plain && ballot.quorate() ? missing : 0,
                        ballot.quorate() ? all_nodes(options.nodes) : 0, false});
 }

@@ -88,6 +88,14 @@ TEST_F(Reloads, WaitForAMemberOnlyForTenSeconds) {
     EXPECT_EQ(property(), "");
 }
 
+TEST_F(Reloads, CostNoQuorumOnceTheMemberThatGainsVotesHasLoadedThem) {
+    form(file(1, 1), file(2, 2));
+    checker.on(ConfigLoaded{at(0), file(2, 2), true});
+    now = 10s;
+    checker.on(view(1, 0b011, 4, false));
+    EXPECT_EQ(property(), "K7");
+}
+
 TEST_F(Reloads, LeaveNoOldVotesAgainstTheNewSum) {
     form(file(1, 2), file(2, 1));
     checker.on(view(1, 0b011, 3, true));

@@ -123,6 +123,26 @@ TEST(LeaseChecker, ARivalFileExcusesOnlyANodeThatNeedsNoGrantOfTheNewRing) {
     }
 }
 
+// Node 3 has lost quorum in time. It then gains a majority by an edit of the others.
+TEST(LeaseChecker, NewVotesAreExcusedOnlyWhileTheNewerRingNeedsAnOverride) {
+    for (const std::uint32_t expected : {2U, 5U}) {
+        LeftOut run;
+        run.third_is_quorate(false);
+        run.others_go_on();
+        ClusterConfig edited{2, 0b111, {}, 0, true};
+        edited.votes.give(2, 3);
+        const RingId ring{totem::NodeId{1}, 12};
+        run.checker.on(QuorumInput{LeftOut::at(0, 11), QuorumInput::Kind::kOverride, 2});
+        for (const std::uint32_t node : {0U, 2U}) {
+            run.checker.on(ConfigLoaded{LeftOut::at(node, 12), edited, true});
+        }
+        run.checker.on(
+            QuorumView{LeftOut::at(0, 12), true, false, ring, ring, 0b011, expected, expected});
+        run.third_is_quorate(true, 5);
+        EXPECT_EQ(run.violated(), expected == 5);
+    }
+}
+
 TEST(LeaseChecker, ExcusesADeviceOnlyWhereItsVotesDecide) {
     for (const std::uint32_t votes : {1U, 2U}) {
         Options options = LeftOut::with_leases();

@@ -375,6 +375,18 @@ TEST(LastingOverride, AReloadOfTheSameVotesKeepsIt) {
     }
 }
 
+TEST(LastingOverride, OnlyTheVotesOfTheRingAndOfItsDeviceMayRaiseIt) {
+    for (const std::uint32_t expected : {2U, 4U}) {
+        Cluster cluster;
+        cluster.check<LastingOverride>(3U);
+        cluster.tell(QuorumView{cluster.at(0), true, false, {}, {}, 0b001, 1, 1});
+        cluster.tell(ConfigLoaded{cluster.at(0), {1, 0b111, {}, 1}, true});
+        cluster.tell(QuorumInput{cluster.at(1), QuorumInput::Kind::kDeviceVote, 1});
+        cluster.tell(QuorumView{cluster.at(0), expected == 2, false, {}, {}, 0b001, expected});
+        EXPECT_EQ(cluster.verdict(), expected == 2 ? "" : "Q9");
+    }
+}
+
 // Network 1 is dead from node 1 to node 2, and both report that as `reported`.
 void break_path(Cluster& cluster, totem::link::Fault reported) {
     cluster.check<PathUse>(Cluster::options(2));
@@ -420,6 +432,20 @@ TEST(PathUse, MessagesAvoidAFaultyPath) {
     break_path(cluster, totem::link::Fault::kDead);
     send(cluster, 0, 1000);
     EXPECT_EQ(cluster.verdict(), "");
+    send(cluster, 1, 20);
+    EXPECT_EQ(cluster.verdict(), "misses N16");
+}
+
+TEST(PathUse, AnEarlierFaultExcusesOnlyItsOwnPath) {
+    Cluster cluster;
+    cluster.check<PathUse>(Cluster::options(2));
+    totem::link::PathStatus status;
+    status.link = totem::LinkId{1};
+    status.peer = id_of(1);
+    status.out.fault = totem::link::Fault::kDead;
+    cluster.tell(PathReported{cluster.at(2), {}, status});
+    cluster.begin(fault::Cut{{0b001, 0b010, 1}});
+    cluster.tell(PathReported{cluster.at(0), {}, status});
     send(cluster, 1, 20);
     EXPECT_EQ(cluster.verdict(), "misses N16");
 }

@@ -41,8 +41,7 @@ class Lines {
         start();
     }
     // Each checker with its premise.
-    void check_all() {
-        Options cluster = options();
+    void check_all(Options cluster = options()) {
         cluster.networks.link_layer = kAll;
         cluster.files.on = false;
         add_conditional_checkers(recorder_, cluster);
@@ -104,6 +103,18 @@ class Lines {
         for (std::uint32_t node = 0; node < 3; ++node) {
             tell(StateChanged{at(node), totem::State::kRecovery, totem::State::kOperational});
             tell(Configured{at(node), true, {}, members});
+        }
+    }
+    void expect(std::uint32_t votes) {
+        for (std::uint32_t node = 0; node < 3; ++node) {
+            tell(QuorumView{at(node), true, false, {}, {}, kAll, votes, votes});
+        }
+    }
+    void load(NodeMask nodes, const ClusterConfig& file) {
+        for (std::uint32_t node = 0; node < 3; ++node) {
+            if ((nodes & mask_of(node)) != 0) {
+                tell(ConfigLoaded{at(node), file, true});
+            }
         }
     }
     void leave_ring(std::uint32_t node) {
@@ -258,6 +269,51 @@ TEST(Premises, ACheckerJudgesAgainOnceTheClusterHasSettled) {
     const fault::Replay replay{{kFar, kNear}, 50, 15s};
     EXPECT_EQ(leaves_after(replay, true, 10s), "");
     EXPECT_EQ(leaves_after(replay, true, 25s), "L7");
+}
+
+// Node 3 gets a majority of its own, and is then cut off. Node 1 excludes it quickly.
+TEST(Premises, ACheckerGoesByAnEditOnceAllNodesRunIt) {
+    ClusterConfig edited{2, kAll, {}};
+    edited.votes.give(2, 3);
+    for (const NodeMask loaded : {kNear, kAll}) {
+        Lines lines;
+        lines.check_all();
+        lines.begin(fault::SetVotes{kFar, 3});
+        lines.load(loaded, edited);
+        lines.end(fault::SetVotes{kFar, 3});
+        lines.wait(20s);
+        lines.cut(kFar);
+        lines.wait(1100ms);
+        lines.leave_ring(0);
+        EXPECT_EQ(lines.verdict(), loaded == kAll ? "L25" : "");
+    }
+}
+
+TEST(Premises, ARemovedNodeIsNotWaitedFor) {
+    Lines lines;
+    lines.check_all();
+    lines.load(kNear, {2, kNear, {}});
+    lines.tell(Failed{lines.at(2)});
+    lines.install(kNear);
+    lines.wait(20s);
+    EXPECT_EQ(lines.verdict(), "");
+    lines.quarantine(1);
+    EXPECT_EQ(lines.verdict(), "L21");
+}
+
+TEST(Premises, LastManStandingExcusesOnlyWhileItHasLoweredTheVotes) {
+    Options cluster = Lines::options();
+    cluster.quorum.last_man_standing = 1s;
+    for (const std::uint32_t expected : {2U, 3U}) {
+        Lines lines;
+        lines.check_all(cluster);
+        lines.expect(2);
+        lines.wait(1s);
+        lines.expect(expected);
+        lines.wait(20s);
+        lines.leave_ring(0);
+        EXPECT_EQ(lines.verdict(), expected == 3 ? "L7" : "");
+    }
 }
 
 TEST(Quarantine, HeavyLossKeepsANodeOut) {

@@ -118,6 +118,17 @@ TEST_F(StaleVotes, OfAHeavyNodeStayExpectedWhenItIsCutOff) {
     EXPECT_EQ(property(), "Q2");
 }
 
+TEST_F(StaleVotes, ExcuseNoSecondSideOnceAReloadHasTakenThemBack) {
+    Checker& checker = start(0);
+    checker.on(QuorumInput{at(0), Input::kOwnVotes, 3});
+    form(checker, 0b111, 5);
+    checker.on(ConfigLoaded{at(0), first_config(options), true});
+    form(checker, 0b111, 3);
+    form(checker, 0b110, 3);
+    form(checker, 0b001, 3);
+    EXPECT_EQ(property(), "Q15");
+}
+
 // Nodes 1 and 2 have a device, and node 1 removes it.
 class DeviceRemoval : public MadeUpHistory {
   public:
