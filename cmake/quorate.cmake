@@ -140,12 +140,12 @@ function(quorate_test_needing name need)
     set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
 endfunction()
 
-# quorate_test(NAME SOURCES... [DEPENDS targets...] [NEEDS need | ON_REQUEST]): one GoogleTest program, one ctest entry.
-# Its files are compiled together: names that two of them have need a namespace of the file's own.
-# Runs in the source directory, where its data is. With ON_REQUEST it is built only by name, and only
-# `ctest -C long` runs it.
+# quorate_test(NAME SOURCES... [DEPENDS targets...] [NEEDS need | SEARCH [ON_REQUEST]]): one GoogleTest program, one
+# ctest entry. Its files are compiled together: names that two of them have need a namespace of the file's own.
+# Runs in the source directory, where its data is. A SEARCH only computes, and takes long to run or to compile, so
+# ./check leaves it to --all. With ON_REQUEST it is built only by name, and only `ctest -C long` runs it.
 function(quorate_test name)
-    cmake_parse_arguments(ROOM ON_REQUEST NEEDS DEPENDS ${ARGN})
+    cmake_parse_arguments(ROOM "SEARCH;ON_REQUEST" NEEDS DEPENDS ${ARGN})
     foreach(library rapidcheck PkgConfig::KNET)
         if(library IN_LIST ROOM_DEPENDS AND NOT TARGET ${library})
             string(REPLACE PkgConfig::KNET libknet library ${library})
@@ -176,5 +176,10 @@ function(quorate_test name)
         add_test(NAME ${name} CONFIGURATIONS long COMMAND ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     else()
         add_test(NAME ${name} COMMAND ${name} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+    endif()
+    if(ROOM_SEARCH)
+        set_tests_properties(${name} PROPERTIES LABELS search)
+    elseif(NOT ROOM_NEEDS)
+        add_dependencies(quick_tests ${name})
     endif()
 endfunction()

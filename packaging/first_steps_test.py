@@ -35,6 +35,9 @@ class FirstSteps(unittest.TestCase):
         for name in "tools/apt-cache", "tools/dpkg", "tools/python3":
             self.script(name, "")
         self.script("build/bin/totem-sim", 'echo "totem-sim $*"')
+        # The background keeps its priority, or a busy machine would starve it.
+        self.write("check", (SOURCE / "check").read_text().replace("/autogroup", "/none"))
+        self.script("tools/chrt", '[ "$1" = --idle ] && shift 2 && exec "$@"')
         self.env = {"QUORATE_BUILT": "", "SKIP_IN": " -E ", "SKIPPED": CASE_SKIPS_ITSELF}
 
     def write(self, name, text):
@@ -51,6 +54,10 @@ class FirstSteps(unittest.TestCase):
                               stderr=subprocess.STDOUT, timeout=900)
         self.assertEqual(done.returncode, status, done.stdout)
         return done.stdout
+
+    def with_labs_and_two_compilers(self, free_mb):
+        self.script("tests/support/lab-obstacle", "")
+        self.script("packaging/compilers", '[ "$1" = --free ] && echo %d || echo 2' % free_mb)
 
     def test_list_installs_nothing(self):
         said = self.output("./check", "--list")
@@ -82,16 +89,27 @@ class FirstSteps(unittest.TestCase):
         self.assertIn("==== local-cluster: passed", said)
         self.assertIn("skipped 2: namespaces need root\n    e2e_one e2e_two\n", said)
         self.assertIn("skipped 1: it needs root\n    Suite.Case\n", said)
-        self.assertEqual(said.splitlines()[-1], "6 passed, 0 failed, 3 skipped")
+        self.assertNotIn("in the background", said)
+        self.assertEqual(said.splitlines()[-1], "7 passed, 0 failed, 3 skipped")
 
     def test_the_cores_come_first_and_the_end_says_what_is_left(self):
-        self.script("tests/support/lab-obstacle", "")
-        said = self.output("./check")
-        self.assertEqual(re.findall("==== (.*): passed", said),
-                         ["packages", "cores", "build", "unit", "few-seeds", "local-cluster", "main-features"])
-        self.assertRegex(said[-300:], r"(?s)left to './check --all': 2 more tests of real daemons.*lint")
         profiles = set(re.findall(r"^[a-z]\S*", (SOURCE / "tests/sim/campaigns.txt").read_text(), re.M))
-        self.assertCountEqual(re.findall(r"totem-sim run --faults (\S+) .*--seeds [23]\b", said), profiles)
+        for free_mb, in_background in (3500, False), (16000, True):
+            self.with_labs_and_two_compilers(free_mb)
+            said = self.output("./check")
+            self.assertEqual("in the background" in said, in_background)
+            self.assertEqual(re.findall("==== (.*): passed", said), [
+                "packages", "cores", "programs", "local-cluster", "main-features", "quick-build", "few-seeds", "unit"])
+            self.assertRegex(said[-300:], r"(?s)left to './check --all': 2 more tests of real daemons.*lint.*8 passed")
+            self.assertCountEqual(re.findall(r"totem-sim run --faults (\S+) .*--seeds [23]\b", said), profiles)
+
+    def test_unit_tests_that_could_not_be_built_fail_and_are_not_run(self):
+        self.script("tools/cmake", 'case "$*" in *quick_tests*) exit 1 ;; esac')
+        for free_mb in 3500, 16000:
+            self.with_labs_and_two_compilers(free_mb)
+            said = self.output("./check", status=1)
+            self.assertIn("failed: quick-build\n", said)
+            self.assertNotIn("==== unit", said)
 
     def test_the_forecast_grows_on_a_slow_machine(self):
         self.env["SECONDS"] = str(114 * 60)
@@ -110,9 +128,6 @@ class FirstSteps(unittest.TestCase):
 
     @unittest.skipUnless(os.geteuid() == 0, "./check --all needs root")
     def test_all_runs_every_campaign_and_fails_if_ctest_skips_a_test(self):
-        # The background keeps its priority, or a busy machine would starve it.
-        self.write("check", (SOURCE / "check").read_text().replace("/autogroup", "/none"))
-        self.script("tools/chrt", '[ "$1" = --idle ] && shift 2 && exec "$@"')
         self.script("packaging/debian-root", "echo /")
         for name in ("tests/support/lab-obstacle", "tests/e2e/quickstart_test", "packaging/fresh_root_test", ".ci/lint",
                      "tools/clang-format", "packaging/need", "packaging/in-root"):

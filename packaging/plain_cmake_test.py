@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -44,6 +45,15 @@ class PlainCMake(unittest.TestCase):
                          {"sim_compare_compilers", "cfs_replica_mutants_test", "cfs_explorer_mutants_test"})
         self.assertNotIn("mutants/plant ", self.output("ninja", "-t", "commands", "all"))
         self.assertIn("mutants/plant ", self.output("ninja", "-t", "commands", "cfs_replica_mutants_test"))
+
+    def test_quick_tests_are_the_test_programs_that_need_no_lab_and_are_no_search(self):
+        self.configure()
+        built = set(re.findall(r" -o bin/(\w+_test) ", self.output("ninja", "-t", "commands", "quick_tests")))
+        programs = set(re.findall(r" -o bin/(\w+_test) ", self.output("ninja", "-t", "commands", "all")))
+        self.assertEqual(built, programs & self.names("-LE", "lab|search"))
+        self.assertIn("totem_core_test", built)
+        self.assertLess({"sim_world_test", "cfs_explorer_mutants_test", "move_transcripts"},
+                        self.names("-C", "long", "-L", "search"))
 
     def test_either_switch_leaves_out_the_tests_and_their_clients(self):
         for off, on in ("BUILD_TESTING", "QUORATE_TESTS"), ("QUORATE_TESTS", "BUILD_TESTING"):

@@ -14,6 +14,7 @@ target_precompile_headers(quorate_test_pch PUBLIC
     <gtest/gtest.h>)
 
 add_custom_target(core_tests)
+add_custom_target(quick_tests)
 add_subdirectory(totem/core)
 add_subdirectory(totem/config)
 add_subdirectory(totem/knet)

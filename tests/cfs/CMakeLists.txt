@@ -29,12 +29,12 @@ quorate_test(cfs_replica_test
     replica_resend_test.cc write_hold_test.cc sides_test.cc follow_quorum_test.cc vouching_test.cc
     replica_put_test.cc message_text.cc transcript.cc transcript_test.cc verdicts_test.cc election_invariants_test.cc
     DEPENDS cfs_test_cluster)
-quorate_test(cfs_replica_random_test
+quorate_test(cfs_replica_random_test SEARCH
     replica_random_test.cc replica_schedule.cc
     DEPENDS cfs_test_cluster)
 # First, since with sanitizers it takes longest.
 set_tests_properties(cfs_replica_random_test PROPERTIES COST 1)
-quorate_test(cfs_outages_test outages_test.cc outage_stories_test.cc DEPENDS cfs_test_cluster)
+quorate_test(cfs_outages_test SEARCH outages_test.cc outage_stories_test.cc DEPENDS cfs_test_cluster)
 # The same with planted bugs, so the replica is compiled once more. Only its .cc files come from the planted copy:
 # the headers must be those of the libraries that it is linked with, so a bug in a header has no effect here.
 get_target_property(replica_sources cfs_core QUORATE_REPLICA_SOURCES)
@@ -46,7 +46,7 @@ add_library(cfs_replica_with_mutants OBJECT EXCLUDE_FROM_ALL ${replica_sources})
 add_dependencies(cfs_replica_with_mutants planted_copy)
 target_link_libraries(cfs_replica_with_mutants PRIVATE quorate_test_options)
 target_compile_options(cfs_replica_with_mutants PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-quorate_test(cfs_replica_mutants_test ON_REQUEST
+quorate_test(cfs_replica_mutants_test SEARCH ON_REQUEST
     replica_mutants_test.cc other_cluster_test.cc replica_schedule.cc cluster.cc cluster_checks.cc
     diverged_test.cc lost_changes_test.cc
     # stdc++ first, or lld takes a std::string function for GoogleTest from the replica in cfs_core.

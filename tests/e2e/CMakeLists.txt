@@ -151,5 +151,6 @@ quorate_test_needing(planted_lint lint ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}
 # These need nothing built.
 set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer first_steps release planted_lint apt_hook move_notes move_decisions
     interop_oracle_table move_sides move_transcripts bench_built plain_cmake PROPERTIES LABELS standalone)
+set_property(TEST move_transcripts APPEND PROPERTY LABELS search)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})

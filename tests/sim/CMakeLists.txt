@@ -1,5 +1,5 @@
 # Targets of this room.
-quorate_test(sim_parts_test
+quorate_test(sim_parts_test SEARCH
     coverage_test.cc event_queue_test.cc frame_rules_test.cc network_test.cc networks_test.cc node_clock_test.cc scenario_test.cc
     fault_kinds_test.cc
     DEPENDS quorate_sim)
@@ -9,7 +9,7 @@ quorate_test(sim_checkers_test
     status_checker_test.cc link_checkers_test.cc promise_checkers_test.cc
     backlog_checkers_test.cc quarantine_checker_test.cc
     DEPENDS quorate_sim cfs_core)
-quorate_test(sim_world_test
+quorate_test(sim_world_test SEARCH
     world_test.cc
     device_files_test.cc config_test.cc config_checkers_test.cc situations_test.cc strikes_test.cc
     played_commands_test.cc untidy_checkers_test.cc
@@ -20,7 +20,7 @@ quorate_test(sim_experiment_test
 
 # Schedules of faults as values. Each run of rapidcheck draws a new seed; here it is fixed, so that
 # ctest gives the same verdict twice; without the variable the program tries new ones.
-quorate_test(sim_partition_schedule_test partition_schedule_test.cc DEPENDS quorate_sim rapidcheck)
+quorate_test(sim_partition_schedule_test SEARCH partition_schedule_test.cc DEPENDS quorate_sim rapidcheck)
 set_tests_properties(sim_partition_schedule_test PROPERTIES ENVIRONMENT "RC_PARAMS=seed=20240229 max_success=15")
 # Shrinking is left to the stages long-simulator and long-sanitizers.
 if(NOT QUORATE_SANITIZE)

@@ -2,9 +2,9 @@
 add_library(cfs_explorer OBJECT arena.cc fingerprint.cc machine.cc moves.cc network.cc search.cc story.cc)
 target_link_libraries(cfs_explorer PRIVATE quorate_options)
 target_compile_options(cfs_explorer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-quorate_test(cfs_explorer_test explorer_test.cc DEPENDS cfs_explorer cfs_core sim_oracle)
+quorate_test(cfs_explorer_test SEARCH explorer_test.cc DEPENDS cfs_explorer cfs_core sim_oracle)
 # stdc++ as for cfs_replica_mutants_test.
-quorate_test(cfs_explorer_mutants_test ON_REQUEST mutants_test.cc
+quorate_test(cfs_explorer_mutants_test SEARCH ON_REQUEST mutants_test.cc
     DEPENDS cfs_explorer cfs_replica_with_mutants stdc++ cfs_core sim_oracle)
 if(QUORATE_SANITIZE)
     # The search is many times slower there.
