@@ -140,9 +140,9 @@ function(quorate_test_needing name need)
     set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77 ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
 endfunction()
 
-# quorate_test(NAME SOURCES... [DEPENDS targets...] [NEEDS need | SEARCH [ON_REQUEST]]): one GoogleTest program, one
+# quorate_test(NAME SOURCES... [DEPENDS targets...] [NEEDS need | SEARCH | ON_REQUEST]): one GoogleTest program, one
 # ctest entry. Its files are compiled together: names that two of them have need a namespace of the file's own.
-# Runs in the source directory, where its data is. A SEARCH only computes, and takes long to run or to compile, so
+# Runs in the source directory, where its data is. A SEARCH only computes, and for long, so
 # ./check leaves it to --all. With ON_REQUEST it is built only by name, and only `ctest -C long` runs it.
 function(quorate_test name)
     cmake_parse_arguments(ROOM "SEARCH;ON_REQUEST" NEEDS DEPENDS ${ARGN})
@@ -179,7 +179,7 @@ function(quorate_test name)
     endif()
     if(ROOM_SEARCH)
         set_tests_properties(${name} PROPERTIES LABELS search)
-    elseif(NOT ROOM_NEEDS)
+    elseif(NOT ROOM_NEEDS AND NOT ROOM_ON_REQUEST)
         add_dependencies(quick_tests ${name})
     endif()
 endfunction()

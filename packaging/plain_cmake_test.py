@@ -42,18 +42,17 @@ class PlainCMake(unittest.TestCase):
         self.configure("-UQUORATE_TESTS", "-UCMAKE_DISABLE_FIND_PACKAGE_GTest")
         self.assertLess({"totem_core_test", "e2e_ring"}, self.names())
         self.assertEqual(self.names("-C", "long") - self.names(),
-                         {"sim_compare_compilers", "cfs_replica_mutants_test", "cfs_explorer_mutants_test"})
+                         {"sim_compare_compilers", "cfs_replica_mutants_test", "cfs_explorer_mutants_test",
+                          "sim_partition_schedule_test", "fuzz_seeds_test", "sim_flapping_line", "planted_lint",
+                          "votequorum_option_table_test"})
         self.assertNotIn("mutants/plant ", self.output("ninja", "-t", "commands", "all"))
         self.assertIn("mutants/plant ", self.output("ninja", "-t", "commands", "cfs_replica_mutants_test"))
-
-    def test_quick_tests_are_the_test_programs_that_need_no_lab_and_are_no_search(self):
-        self.configure()
+        # ./check builds the test programs that it runs, and no others.
         built = set(re.findall(r" -o bin/(\w+_test) ", self.output("ninja", "-t", "commands", "quick_tests")))
         programs = set(re.findall(r" -o bin/(\w+_test) ", self.output("ninja", "-t", "commands", "all")))
         self.assertEqual(built, programs & self.names("-LE", "lab|search"))
         self.assertIn("totem_core_test", built)
-        self.assertLess({"sim_world_test", "cfs_explorer_mutants_test", "move_transcripts"},
-                        self.names("-C", "long", "-L", "search"))
+        self.assertLess({"sim_world_test", "move_transcripts"}, self.names("-L", "search"))
 
     def test_either_switch_leaves_out_the_tests_and_their_clients(self):
         for off, on in ("BUILD_TESTING", "QUORATE_TESTS"), ("QUORATE_TESTS", "BUILD_TESTING"):
@@ -67,7 +66,7 @@ class PlainCMake(unittest.TestCase):
         self.assertIn("cfs_model_test is not built, since rapidcheck is missing", said)
         self.stand_in("unshare", "exit 1")
         self.stand_in("dpkg-query", '[ "$3" = dpkg ] && echo install ok installed')
-        said = self.output("ctest", "-R", "^(cfs_model_test|cfs_fuse_mount_test|e2e_ring|planted_lint)$")
+        said = self.output("ctest", "-C", "long", "-R", "^(cfs_model_test|cfs_fuse_mount_test|e2e_ring|planted_lint)$")
         self.assertEqual(said.count("(Skipped)"), 4, said)
         self.assertIn("skipped 1: rapidcheck is missing\n    cfs_model_test\n", said)
         self.assertRegex(said, "skipped 2: .*namespaces.*\n    cfs_fuse_mount_test e2e_ring\n")

@@ -53,6 +53,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: ./check --only searches
+      - run: ./check --only long-searches
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

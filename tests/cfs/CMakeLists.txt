@@ -46,7 +46,7 @@ add_library(cfs_replica_with_mutants OBJECT EXCLUDE_FROM_ALL ${replica_sources})
 add_dependencies(cfs_replica_with_mutants planted_copy)
 target_link_libraries(cfs_replica_with_mutants PRIVATE quorate_test_options)
 target_compile_options(cfs_replica_with_mutants PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-quorate_test(cfs_replica_mutants_test SEARCH ON_REQUEST
+quorate_test(cfs_replica_mutants_test ON_REQUEST
     replica_mutants_test.cc other_cluster_test.cc replica_schedule.cc cluster.cc cluster_checks.cc
     diverged_test.cc lost_changes_test.cc
     # stdc++ first, or lld takes a std::string function for GoogleTest from the replica in cfs_core.

@@ -147,7 +147,7 @@ add_test(NAME release COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/packa
 add_test(NAME bench_built COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/bench/built_test.py -v)
 add_test(NAME plain_cmake COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_SOURCE_DIR}/packaging/plain_cmake_test.py -v)
 add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test)
-quorate_test_needing(planted_lint lint ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v)
+quorate_test_needing(planted_lint lint ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v CONFIGURATIONS long)
 # These need nothing built.
 set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer first_steps release planted_lint apt_hook move_notes move_decisions
     interop_oracle_table move_sides move_transcripts bench_built plain_cmake PROPERTIES LABELS standalone)

@@ -2,9 +2,9 @@
 quorate_test(totem_node_fuzz_test node_fuzz_test.cc DEPENDS totem_core)
 quorate_test(totem_stack_fuzz_test stack_fuzz_test.cc DEPENDS totem_doors votequorum_doors)
 
-# The targets for libFuzzer. ./check --all runs their seeds; the preset fuzz also links the fuzzer.
+# The targets for libFuzzer. fuzz_seeds_test runs their seeds; the preset fuzz also links the fuzzer.
 find_package(nlohmann_json REQUIRED)
-add_library(fuzz_targets STATIC
+add_library(fuzz_targets STATIC EXCLUDE_FROM_ALL
     target.cc targets/config.cc targets/diagnosis.cc targets/link.cc targets/rejoin.cc targets/ring.cc
     targets/codecs.cc targets/control.cc targets/pve2.cc targets/remote.cc targets/replica.cc targets/transfer.cc
     targets/knet.cc targets/backlog.cc targets/guests.cc)
@@ -14,7 +14,7 @@ target_link_libraries(fuzz_targets
         GTest::gtest nlohmann_json::nlohmann_json quorate_options)
 target_compile_definitions(fuzz_targets PRIVATE QUORATE_SOURCE_DIR=".")
 target_compile_options(fuzz_targets PRIVATE -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
-quorate_test(fuzz_seeds_test SEARCH seeds_test.cc DEPENDS fuzz_targets)
+quorate_test(fuzz_seeds_test ON_REQUEST seeds_test.cc DEPENDS fuzz_targets)
 add_executable(fuzz_parsers EXCLUDE_FROM_ALL libfuzzer.cc)
 target_link_libraries(fuzz_parsers PRIVATE fuzz_targets quorate_test_options)
 target_link_options(fuzz_parsers PRIVATE -fsanitize=fuzzer)

@@ -20,7 +20,7 @@ quorate_test(sim_experiment_test
 
 # Schedules of faults as values. Each run of rapidcheck draws a new seed; here it is fixed, so that
 # ctest gives the same verdict twice; without the variable the program tries new ones.
-quorate_test(sim_partition_schedule_test SEARCH partition_schedule_test.cc DEPENDS quorate_sim rapidcheck)
+quorate_test(sim_partition_schedule_test ON_REQUEST partition_schedule_test.cc DEPENDS quorate_sim rapidcheck)
 set_tests_properties(sim_partition_schedule_test PROPERTIES ENVIRONMENT "RC_PARAMS=seed=20240229 max_success=15")
 # Shrinking is left to the stages long-simulator and long-sanitizers.
 if(NOT QUORATE_SANITIZE)
@@ -40,7 +40,8 @@ set_tests_properties(sim_enforce PROPERTIES PASS_REGULAR_EXPRESSION "seeds 101, 
 # report_test.py needs Chromium, and is the stage long-report of ./check.
 add_test(NAME sim_commands COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/commands_test.py -v)
 add_test(NAME sim_twins COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/twins_test.py -v)
-add_test(NAME sim_flapping_line COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/flapping_line_test.py -v)
+add_test(NAME sim_flapping_line CONFIGURATIONS long
+    COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/flapping_line_test.py -v)
 add_test(NAME sim_quarantine COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/quarantine_test.py -v)
 add_test(NAME sim_answers COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/answers_test.py -v)
 set_tests_properties(sim_flapping_line sim_quarantine sim_commands sim_twins sim_answers PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})

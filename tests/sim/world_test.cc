@@ -15,6 +15,9 @@
 
 namespace {
 
+// ./check --all runs a sample; ./check --long sets QUORATE_FULL.
+bool full() { return std::getenv("QUORATE_FULL") != nullptr; }
+
 sim::Request request(const std::string& profile, std::uint32_t nodes, sim::Layer layer) {
     sim::Request request;
     request.nodes = nodes;
@@ -94,9 +97,7 @@ TEST_P(Seeds, BreakNothing) {
     const Campaign& campaign = GetParam();
     auto drawn = request(campaign.profile, campaign.nodes, campaign.layer);
     drawn.seconds = drawn.profile == "files" ? 60 : drawn.seconds;
-    // ./check runs a sample; ./check --long sets QUORATE_FULL.
-    const bool full = std::getenv("QUORATE_FULL") != nullptr;
-    const std::uint64_t seeds = full ? campaign.seeds : (campaign.seeds + 4) / 5;
+    const std::uint64_t seeds = full() ? campaign.seeds : (campaign.seeds + 19) / 20;
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
         sim::name_run_for_checks(sim::replay_command(drawn, seed));
         const auto outcome = sim::run_scenario(sim::draw_scenario(drawn, seed), false);
@@ -229,7 +230,7 @@ TEST(SequenceWrap, ChangesNothing) {
     sim::Request request;
     request.seconds = 30;
     request.timers = sim::Timers::kShort;
-    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    for (std::uint64_t seed = 1; seed <= (full() ? 8 : 2); ++seed) {
         auto scenario = sim::draw_scenario(request, seed);
         scenario.options.ring.first_seq = 0;
         const auto low = sim::run_scenario(scenario, false);

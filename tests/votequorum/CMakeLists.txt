@@ -5,5 +5,5 @@ quorate_test(votequorum_service_test
     ring_change_test.cc lowering_test.cc doors_test.cc
     DEPENDS votequorum_doors)
 quorate_test(votequorum_lease_test lease_test.cc DEPENDS votequorum_core)
-quorate_test(votequorum_option_table_test SEARCH explorer.cc option_table_test.cc DEPENDS totem_daemon_lib)
+quorate_test(votequorum_option_table_test ON_REQUEST explorer.cc option_table_test.cc DEPENDS totem_daemon_lib)
 quorate_core_tests(votequorum_service_test)

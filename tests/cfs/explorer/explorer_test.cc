@@ -1,6 +1,7 @@
 // No story of up to so many moves breaks a property of the files (README.md in this folder).
 //
-// QUORATE_FULL=1 searches one move deeper. EXPLORER_MOVES sets the depth of every search.
+// QUORATE_FULL=1 searches one move deeper. Without it, EXPLORER_QUICK=1 takes a move from those
+// of more than three. EXPLORER_MOVES sets the depth of every search.
 #include <algorithm>
 #include <cstdlib>
 #include <iostream>
@@ -32,7 +33,10 @@ unsigned depth_of(const Case& each) {
     if (const char* const moves = std::getenv("EXPLORER_MOVES")) {
         return static_cast<unsigned>(std::stoul(moves));
     }
-    return std::getenv("QUORATE_FULL") != nullptr ? each.moves + 1 : each.moves;
+    if (std::getenv("QUORATE_FULL") != nullptr) {
+        return each.moves + 1;
+    }
+    return std::getenv("EXPLORER_QUICK") != nullptr && each.moves > 3 ? each.moves - 1 : each.moves;
 }
 // NOLINTEND(concurrency-mt-unsafe)
 
