@@ -11,6 +11,7 @@
 
 #include "reconfig/rejoin/reload_order.h"
 #include "reconfig/rejoin/ring_state.h"
+#include "totem/config/editor.h"
 #include "totem/config/quorum_check.h"
 #include "totem/host/config_file.h"
 #include "totem/process/process.h"
@@ -42,6 +43,19 @@ reconfig::rejoin::ListedNode listed_node(const config::ResolvedConfig& resolved,
     return listed;
 }
 
+// The copy may be one version ahead: `pvecm qdevice remove` writes its file to the hosts and then
+// to /etc/pve, and cfsd replaces the copy before the file.
+bool is_committed(const std::string& path, const std::string& text) {
+    const auto copy = process::read_file(host::committed_path(path));
+    if (!copy || *copy == text) {
+        return copy.has_value();
+    }
+    config::ConfigEditor editor{text};
+    editor.raise_version();
+    const auto raised = editor.text();
+    return raised && *raised == *copy;
+}
+
 reconfig::rejoin::Setup setup_of(const Configuration& configuration, const CommandLine& line,
                                  const HostFacts& host) {
     const auto device = vote_options(configuration).device;
@@ -57,8 +71,7 @@ reconfig::rejoin::Setup setup_of(const Configuration& configuration, const Comma
         .managed = host.latest().uses_cfsd};
     const config::TieBreaker tie = config::requested_tie_breaker(configuration.cluster.quorum);
     setup.tie_breaker = {static_cast<votequorum::TieBreaker::Kind>(tie.kind), tie.nodes};
-    const auto committed = process::read_file(host::committed_path(line.config_path()));
-    setup.committed = committed && *committed == configuration.text;
+    setup.committed = is_committed(line.config_path(), configuration.text);
     if (configuration.unstored) {
         setup.version_on_disk = configuration.unstored->version_on_disk;
     }

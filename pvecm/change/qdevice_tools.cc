@@ -129,9 +129,11 @@ Reply install_without_device(Context& context, const std::string& text) {
         return Unexpected{present.error()};
     }
     const auto problems = examine_successor(context, *present, text, path).problems;
-    const std::string error = problems.empty()
-                                  ? totem::host::replace_config_file(path, text, "pvecm")
-                                  : to_string(problems.front());
+    // As a mere edit, the file would lose against a node that returns and gets the device's vote.
+    std::string error = problems.empty() ? totem::host::save_config_copy(
+                                               path, totem::host::committed_path(path), text)
+                                         : to_string(problems.front());
+    error = error.empty() ? totem::host::replace_config_file(path, text, "pvecm") : error;
     return error.empty() ? Reply{Message{}} : Unexpected{error};
 }
 

@@ -342,8 +342,6 @@ struct ReachedNodes {
 // The daemons vote until no node counts on them. Only then are they stopped.
 std::string unlist_device(Context& context, const Values& values, ReachedNodes& nodes,
                           ConfigChange& draft, StagedChange& change) {
-    StagedChange::Options options{
-        .request = {.written = draft.config().quorum.device.model.empty()}};
     replace_device_votes(draft, 0);
     const auto target = draft.preview();
     const auto seen = target ? observe(context, draft.config()) : totem::Unexpected{target.error()};
@@ -355,12 +353,16 @@ std::string unlist_device(Context& context, const Values& values, ReachedNodes& 
         return error;
     }
     const auto layout = layout_of(context, target->text);
-    const auto removal =
-        reconfig::change::plan_device_removal({.from = layout_of(context, draft.text()),
-                                               .version = draft.config().totem.config_version,
-                                               .to = layout,
-                                               .written = options.request.written},
-                                              *seen);
+    const std::uint64_t version = draft.config().totem.config_version;
+    const bool unlisted = draft.config().quorum.device.model.empty();
+    const bool stranded = unlisted && is_stranded(layout, version, *seen);
+    StagedChange::Options options{
+        .request = {
+            .from = layout_of(context, stranded ? config_in_use(context).text : draft.text()),
+            .version = version,
+            .to = layout,
+            .written = unlisted && !stranded}};
+    const auto removal = plan_device_removal(options.request, *seen);
     if (!nodes.offline.empty() && removal.needs_others_off) {
         error = confirm_others_are_off(context, values, nodes.offline);
         options.request.off = reconfig::change::without(layout.ids(), seen->online(layout.ids()));

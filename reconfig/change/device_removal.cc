@@ -17,6 +17,10 @@ bool removal_may_split(const Layout& from, const Layout& to, const Observation& 
 
 }  // namespace
 
+bool is_stranded(const Layout& file, std::uint64_t version, const Observation& seen) {
+    return !seen.quorate && !not_running(file.ids(), version, seen).empty();
+}
+
 DeviceRemoval plan_device_removal(const Request& request, const Observation& seen) {
     // Until the reload, an interrupted run's quorum is still the device's.
     const bool lowered = request.written && seen.quorate && seen.lowered_to != 0 &&

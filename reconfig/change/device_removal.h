@@ -13,6 +13,10 @@ struct DeviceRemoval {
     bool starts_on_hosts = false;
 };
 
+// Whether members will not get the file of `version` that an interrupted run has left in /etc/pve,
+// since cfsd installs none without quorum. The removal then begins again, from the file they run.
+[[nodiscard]] bool is_stranded(const Layout& file, std::uint64_t version, const Observation& seen);
+
 // `request.to` is `request.from` without the device.
 [[nodiscard]] DeviceRemoval plan_device_removal(const Request& request, const Observation& seen);
 

@@ -58,7 +58,7 @@ class Row:
     splits: bool = False  # the nodes may stay apart until the command is repeated, which only the manual advises
     # Layouts whose sides boot apart. The manual exempts nodes that were declared off, and changes of an lms device.
     apart: tuple[str, ...] = tuple(LAYOUTS)
-    too_early: Callable = lambda disk: False  # by node1's disk: the manual lets node2 of a pair boot only later
+    alone: bool = False  # node1 repeats the command before the other machines boot
     stays: tuple[str, ...] = ()  # causes of problems that are true afterwards
 
 
@@ -93,12 +93,6 @@ def last_and_device_are_off(t):
     with_device(t)
     t.power.cut(t.nodes[-1], OUTSIDER)
     t.lab.wait_members(t.nodes[:-1], 120, quorate=False)
-
-
-def is_uncommitted(disk):
-    """Then the other node might have quorum alone, as quorum.md warns."""
-    committed = disk.get(CONF + ".cfsd-committed")
-    return b"device" not in disk[CONF].content and (not committed or committed.content != disk[CONF].content)
 
 
 def others_are_off(t):
@@ -159,7 +153,11 @@ ROWS = {
                          again="qdevice setup 10.99.0.4 -force", apart=("pair",)),
     "qdevice_remove": Row("qdevice remove", NO_DEVICE, with_device, done="No QDevice configured", apart=("pair",)),
     "qdevice_remove_while_a_node_is_off": Row("qdevice remove -yes", in_conf("device", 0), last_and_device_are_off,
-                                              done="No QDevice configured", apart=(), too_early=is_uncommitted),
+                                              done="No QDevice configured", apart=()),
+    "qdevice_remove_by_a_survivor": Row("qdevice remove -yes", in_conf("device", 0), last_and_device_are_off, ("pair",),
+                                        done="No QDevice configured", apart=(), alone=True),
+    "qdevice_remove_by_a_survivor_with_its_vote": Row("qdevice remove -yes", in_conf("device", 0), last_is_off,
+                                                      ("pair",), done="No QDevice configured", apart=(), alone=True),
     "config_apply": Row("config apply /run/new.conf", "totemctl cmap -g totem.token | grep 4000",
                         edited("s/token: .*/token: 4000/")),
     "config_apply_of_votes": Row("config apply /run/new.conf", in_conf("quorum_votes: 3"),
@@ -325,11 +323,11 @@ class PowerCuts(health_lab.HealthTest):
                 sides.setdefault(cut.disks[machine][CONF].content, []).append(machine)
         if len(sides) > 1 and self.layout in self.row.apart:
             self.boot_apart(list(sides.values()))
-        elif self.layout == "pair" and self.row.too_early(cut.disks[1]):
-            self.power.boot(1, OUTSIDER)
+        elif self.row.alone:
+            self.power.boot(1)
             self.until("cfsd", 1, lambda: self.lab.files_status(1).get("obstacle") == "no-quorum")
-            self.run_on(1, "pvecm expected 1 -yes; pvecm " + self.command)
-            self.power.boot(2)
+            self.run_on(1, "pvecm %s; echo x >/etc/pve/mark" % self.command, self.row.done)
+            self.power.boot(*self.machines_used[1:])
         else:
             self.power.boot(*self.machines_used)
 

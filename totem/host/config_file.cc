@@ -83,7 +83,13 @@ std::string replace_config_file(const std::string& path, std::string_view text,
 
 std::string save_config_copy(const std::string& path, const std::string& copy,
                              std::string_view text, SyncWait wait) {
-    return write_file(copy, text, access_of(path), wait);
+    const std::string fresh = copy + ".new";
+    std::string wrong = write_file(fresh, text, access_of(path), wait);
+    if (wrong.empty() && ::rename(fresh.c_str(), copy.c_str()) != 0) {
+        wrong = problem("cannot replace", copy);
+        ::unlink(fresh.c_str());
+    }
+    return wrong;
 }
 
 }  // namespace totem::host

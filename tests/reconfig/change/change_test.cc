@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "reconfig/change/device_removal.h"
 #include "reconfig/change/forecast.h"
 
 namespace reconfig::change {
@@ -296,6 +297,14 @@ TEST_F(PlannedChange, TheDeviceIsRemovedBesideADeadNode) {
     EXPECT_EQ(run(1), Log{"target"});
     start({.from = file, .to = file, .written = true, .off = ids({2})});
     EXPECT_EQ(run(), (Log{"expect 1", "done"}));
+}
+
+TEST_F(PlannedChange, ARemovalBeginsAgainIfNoCfsdCanInstallItsFile) {
+    online({1});
+    EXPECT_FALSE(is_stranded(layout_of(2), 2, seen));
+    seen.quorate = false;
+    EXPECT_TRUE(is_stranded(layout_of(2), 2, seen));
+    EXPECT_FALSE(is_stranded(layout_of(2), 1, seen));
 }
 
 TEST_F(PlannedChange, NoNodeIsLeftAloneWithASilentDevice) {
