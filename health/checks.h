@@ -31,6 +31,7 @@ void check_pmxcfs(const Facts& facts, Findings& found);
 void check_files(const Facts& facts, Findings& found);
 void check_host(const Facts& facts, Findings& found);
 void check_join(const Facts& facts, Findings& found);
+void check_offline_change(const Facts& facts, Findings& found);
 // What each cfsd has found by itself.
 void list_reports(const Facts& facts, Findings& found);
 

@@ -90,6 +90,7 @@ struct HostFacts {
     std::vector<PathFacts> bad_paths{};
     std::string unfinished_join{};  // the command that finishes it
     std::string guests_backup{};    // of that join, if it keeps guests
+    bool unfinished_apply = false;  // `pvecm config apply -offline` has left its journal
 };
 
 }  // namespace health

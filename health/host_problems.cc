@@ -153,6 +153,17 @@ void check_join(const Facts& facts, Findings& found) {
     found.insert(found.begin(), finding);
 }
 
+// If a whole ring runs one version, the journal is of a change that has done no harm.
+void check_offline_change(const Facts& facts, Findings& found) {
+    const bool mixed = std::ranges::any_of(facts.nodes, [&facts](const NodeFacts& node) {
+        return node.member && node.version != 0 && node.version != facts.config.installed;
+    });
+    if (facts.host.unfinished_apply &&
+        (facts.ring != Presence::kRunning || !facts.missing().empty() || mixed)) {
+        found.insert(found.begin(), {.cause = Cause::kUnfinishedApply, .nodes = {facts.self}});
+    }
+}
+
 void check_host(const Facts& facts, Findings& found) {
     const MountFacts& mount = facts.host.mount;
     if (!mount.fault.empty()) {

@@ -55,7 +55,6 @@ class Row:
     done: str = "^$"  # a repeated command may fail with these words if it has nothing left to do
     again: str = ""  # what the manual says to repeat, if not the same command
     repeat: bool = True
-    splits: bool = False  # the nodes may stay apart until the command is repeated, which only the manual advises
     # Layouts whose sides boot apart. The manual exempts nodes that were declared off, and changes of an lms device.
     apart: tuple[str, ...] = tuple(LAYOUTS)
     alone: bool = False  # node1 repeats the command before the other machines boot
@@ -163,9 +162,9 @@ ROWS = {
     "config_apply_of_votes": Row("config apply /run/new.conf", in_conf("quorum_votes: 3"),
                                  edited(r"s/nodeid: 2/&\n    quorum_votes: 3/"), ("three",)),
     "config_apply_offline_of_a_name": Row("config apply /run/new.conf -offline", in_conf("name: other"),
-                                          edited("s/name: lab/name: other/"), ("three",), splits=True),
+                                          edited("s/name: lab/name: other/"), ("three",)),
     "config_apply_offline_of_a_transport": Row("config apply /run/new.conf -offline", in_conf("transport: udpu"),
-                                               edited("s/knet/udpu/"), ("pair",), splits=True),
+                                               edited("s/knet/udpu/"), ("pair",)),
     "link_add": Row("link add 2 {addresses}", in_conf("ring2_addr", "{last}"), done="exists already"),
     "link_move": Row("link move 1 {addresses}", in_conf("ring1_addr: 10.99.2", "{last}") + "; " + in_conf(
         "_addr", "$((2 * {last}))")),
@@ -310,6 +309,8 @@ class PowerCuts(health_lab.HealthTest):
             time.sleep(0.2)
             quorate = set(self.quorate()) & set(self.quorate())  # twice, since the machines are read in turn
             self.assertLessEqual(sum(bool(quorate & set(side)) for side in sides), 1, "two sides have quorum")
+        if "-offline" in self.command:
+            self.assertIn("unfinished_apply", [finding["cause"] for finding in self.problems(1)])
         self.tell("apart as %s, %s had quorum" % (sides, sorted(quorate)))
         self.lab.lab("heal")
 
@@ -342,7 +343,7 @@ class PowerCuts(health_lab.HealthTest):
         after = before - set(map(int, self.fill(row.goes))) | set(map(int, row.joins))
         involved = sorted(after if row.dead else before | after)
         self.boot(cut)
-        if CONF in cut.disks[1] and not row.splits:
+        if CONF in cut.disks[1]:
             self.obey("one cluster", lambda: self.one_cluster(before & after, before | after), involved)
             self.assert_files(before & after, cut.acknowledged)
         else:

@@ -102,6 +102,17 @@ TEST(Maintenance, ALoneNodeSpreadsOrFetchesTheKey) {
     EXPECT_EQ(problems_of(facts), "no_quorum 1!; wrong_key/unfinished 23: 1 pvecm rotate-key");
 }
 
+TEST(Maintenance, AnInterruptedOfflineChangeIsNamedFirstWhileNodesMayDiffer) {
+    Facts facts = half_done(1, "key 1 0 1 peer=3 what=other_key\n");
+    facts.host.unfinished_apply = true;
+    EXPECT_EQ(problems_of(facts), "unfinished_apply 1; wrong_key 3");
+    facts = half_done(0);
+    facts.host.unfinished_apply = true;
+    EXPECT_EQ(problems_of(facts), "");
+    facts.nodes.back().version = 6;
+    EXPECT_EQ(problems_of(facts), "unfinished_apply 1");
+}
+
 TEST(Maintenance, NeitherAMajorityNorANodeWithPmxcfsIsOfferedAKey) {
     EXPECT_EQ(problems_of(half_done(1, "key 1 0 1 peer=3 what=other_key\n")), "wrong_key 3");
     Facts facts = half_done(2, kOtherKeys);

@@ -26,6 +26,16 @@ Keys journal_fields(std::string_view text) {
     return fields;
 }
 
+// Repeating a change that another has overtaken would undo that one.
+bool has_unfinished_apply(const Sources& sources) {
+    Keys journal = journal_fields(text_or_empty(sources.var_lib + "/corosync/unfinished-apply"));
+    if (journal.empty()) {
+        return false;
+    }
+    const std::string host = text_or_empty(sources.config_path);
+    return host == journal["found"] || host == journal["wanted"];
+}
+
 }  // namespace
 
 void read_unfinished_join(const Sources& sources, ::health::Facts& facts) {
@@ -34,6 +44,7 @@ void read_unfinished_join(const Sources& sources, ::health::Facts& facts) {
     if (!sources.whole_stack || disk_hangs) {
         return;
     }
+    facts.host.unfinished_apply = has_unfinished_apply(sources);
     Keys journal = journal_fields(text_or_empty(sources.var_lib + "/pve-cluster/unfinished-join"));
     if (!journal.contains("host")) {
         return;

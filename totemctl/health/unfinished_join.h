@@ -1,4 +1,5 @@
-// Reads what health needs from the journal of `pvecm add` (pvecm/membership/join_journal.h).
+// Reads what health needs from the journals of `pvecm add` (pvecm/membership/join_journal.h) and of
+// `pvecm config apply -offline` (pvecm/offline/journal.h).
 #pragma once
 
 #include "health/facts.h"
@@ -6,7 +7,8 @@
 
 namespace totemctl::health {
 
-// Fills `unfinished_join` and `guests_backup` of facts.host, after the rest of `facts` is known.
+// Fills `unfinished_join`, `guests_backup` and `unfinished_apply` of facts.host, after the rest of
+// `facts` is known.
 void read_unfinished_join(const Sources& sources, ::health::Facts& facts);
 
 }  // namespace totemctl::health
