@@ -119,6 +119,11 @@ Reply remove_device(Daemons& daemons) {
         std::filesystem::remove_all(kDeviceDirectory, code) == static_cast<std::uintmax_t>(-1)) {
         error = std::string{"cannot remove "} + kDeviceDirectory + " - " + code.message();
     }
+    // Without its certificates, the daemon does not vote again after a power cut.
+    if (const int failed = error ? 0 : totem::host::sync_directory_of(kDeviceDirectory)) {
+        error = std::string{"cannot sync the removal of "} + kDeviceDirectory + " - " +
+                std::generic_category().message(failed);
+    }
     return error ? Reply{Unexpected{*error}} : Message{};
 }
 

@@ -122,6 +122,18 @@ std::string make_certificates(Context& context, NodeSessions& sessions,
     return {};
 }
 
+std::string why_device_waits(Context& context) {
+    const auto file = ConfigChange::begin(context);
+    const auto seen = file ? observe(context, file->config()) : totem::Unexpected{file.error()};
+    if (!seen) {
+        return seen.error();
+    }
+    const std::uint64_t version = file->config().totem.config_version;
+    return majority_without_device(layout_of(context, file->text()), version, *seen).empty()
+               ? std::string{}
+               : "most nodes have left, and may have quorum without the QDevice. Bring them back";
+}
+
 std::string start_devices(Context& context, NodeSessions& sessions) {
     for (RemoteHost& node : sessions.hosts()) {
         inform(context,
@@ -204,6 +216,7 @@ std::string install_device(Context& context, const Values& values, const Cluster
         inform(context, "add QDevice to cluster configuration");
         error = change.run().value_or("");
     }
+    error = error.empty() ? why_device_waits(context) : error;
     error = error.empty() ? start_devices(context, *sessions) : error;
     return error.empty() ? error : error + unfinished_setup_text(values, cluster);
 }
@@ -339,7 +352,7 @@ struct ReachedNodes {
     std::string offline;  // their names
 };
 
-// The daemons vote until no node counts on them. Only then are they stopped.
+// Unless they are stopped first, the daemons vote until no node counts on them.
 std::string unlist_device(Context& context, const Values& values, ReachedNodes& nodes,
                           ConfigChange& draft, StagedChange& change) {
     replace_device_votes(draft, 0);
@@ -378,6 +391,9 @@ std::string unlist_device(Context& context, const Values& values, ReachedNodes& 
     }
     const bool on_hosts = options.base && layout_of(context, *options.base).device_votes == 0;
     error = change.plan(draft, std::move(options)).value_or("");
+    if (error.empty() && removal.stops_device_first) {
+        error = on_others_first(nodes.online, {{"step", "remove"}});
+    }
     error = error.empty() ? change.run().value_or("") : error;
     return error.empty() || (on_hosts && cfsd_took_hosts_file(context)) ? std::string{} : error;
 }

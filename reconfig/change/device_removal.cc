@@ -15,6 +15,14 @@ bool removal_may_split(const Layout& from, const Layout& to, const Observation& 
                totem::Tie::kLoses);
 }
 
+// With one vote, the device's side has at least half of the nodes' votes, so no majority is left.
+bool device_can_split(const Layout& layout) { return layout.device_votes > 1; }
+
+bool can_spare_device(const Layout& layout, Observation seen) {
+    seen.device_voting = false;
+    return seen.quorate && has_quorum(layout, seen);
+}
+
 }  // namespace
 
 bool is_stranded(const Layout& file, std::uint64_t version, const Observation& seen) {
@@ -29,7 +37,17 @@ DeviceRemoval plan_device_removal(const Request& request, const Observation& see
     return {.needs_others_off =
                 !all_online && !lowered && removal_may_split(request.from, request.to, seen),
             .starts_on_hosts = !request.written && !seen.quorate && !seen.device_voting &&
-                               !can_override(request.from, seen, kNoNode)};
+                               !can_override(request.from, seen, kNoNode),
+            .stops_device_first =
+                device_can_split(request.from) && can_spare_device(request.from, seen)};
+}
+
+Nodes majority_without_device(const Layout& file, std::uint64_t version, const Observation& seen) {
+    const Nodes running = without(seen.online(file.ids()), not_running(file.ids(), version, seen));
+    const Nodes others = without(file.ids(), running);
+    return device_can_split(file) && file.share_of(others).is_majority(totem::Tie::kLoses)
+               ? others
+               : Nodes{};
 }
 
 }  // namespace reconfig::change

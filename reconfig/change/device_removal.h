@@ -1,4 +1,7 @@
-// What `pvecm qdevice remove` must do before its Change can begin.
+// What `pvecm qdevice remove` must do before its Change can begin, and `qdevice setup` after it.
+//
+// A device with several votes gives quorum to fewer than half of the nodes, while the others have
+// quorum by a file without it. So it must not vote while both files are in use.
 #pragma once
 
 #include "reconfig/change/change.h"
@@ -11,6 +14,8 @@ struct DeviceRemoval {
     // No override outweighs a device that does not vote, so /etc/pve cannot be written. The
     // members first remove the device from their own files.
     bool starts_on_hosts = false;
+    // The members end their device daemons for good before the file is written.
+    bool stops_device_first = false;
 };
 
 // Whether members will not get the file of `version` that an interrupted run has left in /etc/pve,
@@ -19,5 +24,10 @@ struct DeviceRemoval {
 
 // `request.to` is `request.from` without the device.
 [[nodiscard]] DeviceRemoval plan_device_removal(const Request& request, const Observation& seen);
+
+// The nodes that may still have quorum without the device that `file` of `version` has added. Its
+// daemons start only if there are none.
+[[nodiscard]] Nodes majority_without_device(const Layout& file, std::uint64_t version,
+                                            const Observation& seen);
 
 }  // namespace reconfig::change

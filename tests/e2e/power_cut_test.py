@@ -55,8 +55,7 @@ class Row:
     done: str = "^$"  # a repeated command may fail with these words if it has nothing left to do
     again: str = ""  # what the manual says to repeat, if not the same command
     repeat: bool = True
-    # Layouts whose sides boot apart. The manual exempts nodes that were declared off, and changes of an lms device.
-    apart: tuple[str, ...] = tuple(LAYOUTS)
+    apart: bool = True  # sides boot apart. The manual exempts nodes that were declared off
     alone: bool = False  # node1 repeats the command before the other machines boot
     stays: tuple[str, ...] = ()  # causes of problems that are true afterwards
 
@@ -140,7 +139,7 @@ ROWS = {
                    stays=("silent", "low_redundancy")),
     "delnode": Row("delnode node{last}", in_conf("node{last}", 0), goes="{last}", done="not a known host"),
     "delnode_that_is_off": Row("delnode node{last} -purge -yes", "test ! -e /etc/pve/nodes/node{last}", last_is_off,
-                               goes="{last}", dead=True, done="not a known host", apart=()),
+                               goes="{last}", dead=True, done="not a known host", apart=False),
     "leave": Row("leave -yes", in_conf("node{last}", 0), node="{last}", goes="{last}",
                  done="is this node part of a cluster"),
     "sleep": Row("sleep node2 -yes", "pvecm explain | grep 'Asleep:.*node2'",
@@ -149,14 +148,14 @@ ROWS = {
                 "for node in $(seq {last} -1 2); do pvecm sleep node$node -yes; done"),
     "expected": Row("expected 1 -yes", "true", others_are_off, ("three",), repeat=False),
     "qdevice_setup": Row("qdevice setup 10.99.0.4{force}", "pvecm status | grep A,V,", without_device,
-                         again="qdevice setup 10.99.0.4 -force", apart=("pair",)),
-    "qdevice_remove": Row("qdevice remove", NO_DEVICE, with_device, done="No QDevice configured", apart=("pair",)),
+                         again="qdevice setup 10.99.0.4 -force"),
+    "qdevice_remove": Row("qdevice remove", NO_DEVICE, with_device, done="No QDevice configured"),
     "qdevice_remove_while_a_node_is_off": Row("qdevice remove -yes", in_conf("device", 0), last_and_device_are_off,
-                                              done="No QDevice configured", apart=()),
+                                              done="No QDevice configured", apart=False),
     "qdevice_remove_by_a_survivor": Row("qdevice remove -yes", in_conf("device", 0), last_and_device_are_off, ("pair",),
-                                        done="No QDevice configured", apart=(), alone=True),
+                                        done="No QDevice configured", apart=False, alone=True),
     "qdevice_remove_by_a_survivor_with_its_vote": Row("qdevice remove -yes", in_conf("device", 0), last_is_off,
-                                                      ("pair",), done="No QDevice configured", apart=(), alone=True),
+                                                      ("pair",), done="No QDevice configured", apart=False, alone=True),
     "config_apply": Row("config apply /run/new.conf", "totemctl cmap -g totem.token | grep 4000",
                         edited("s/token: .*/token: 4000/")),
     "config_apply_of_votes": Row("config apply /run/new.conf", in_conf("quorum_votes: 3"),
@@ -322,7 +321,7 @@ class PowerCuts(health_lab.HealthTest):
         for machine in self.machines_used:
             if CONF in cut.disks[machine]:
                 sides.setdefault(cut.disks[machine][CONF].content, []).append(machine)
-        if len(sides) > 1 and self.layout in self.row.apart:
+        if len(sides) > 1 and self.row.apart:
             self.boot_apart(list(sides.values()))
         elif self.row.alone:
             self.power.boot(1)

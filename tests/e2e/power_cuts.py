@@ -31,6 +31,8 @@ POWER_OFF = """kill -KILL $(pgrep -x 'totemd|cfsd|pvecm|totemctl|corosync-q.*') 
     rm -rf /run/{cfsd,totemd,corosync,pvecm,pve-cluster}* /dev/shm/* /var/log/corosync/*
     find %s -mindepth 1 -delete
     cat /proc/sys/kernel/random/uuid >/run/boot_id""" % " ".join(FOLDERS)
+# pvecm enables the device's unit when it starts the daemon, and disables it when it deletes this folder.
+ENABLED = "/etc/corosync/qdevice/enabled"
 # What the units do.
 BOOT = """cd /var/log/corosync
     if [[ -d /etc/corosync/qnetd ]]; then systemctl start corosync-qnetd; exit; fi
@@ -39,8 +41,9 @@ BOOT = """cd /var/log/corosync
         until [[ -e /run/corosync.pid ]] && totemctl cmap -g totem.version || ! pgrep -x totemd; do sleep 0.05; done
     fi
     systemctl start cfsd
-    if grep -qs 'model: net' %(conf)s; then systemctl start corosync-qdevice; fi
-    if [[ -e %(conf)s ]]; then until totemctl wake --boot; do sleep 5; done >wake.log 2>&1; fi""" % {"conf": CONF}
+    if [[ -e %(enabled)s ]]; then systemctl start corosync-qdevice; fi
+    if [[ -e %(conf)s ]]; then until totemctl wake --boot; do sleep 5; done >wake.log 2>&1; fi""" % {
+    "conf": CONF, "enabled": ENABLED}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -73,6 +76,7 @@ class Power:
                 self.roots[machine] = "/proc/%d/root" % int(pid.read())
             lab.shell(machine, "cd %s; rm totemd cfsd pvecm; touch /run/boot_id; "
                       "mount --bind /run/boot_id /proc/sys/kernel/random/boot_id" % TOOLS)
+            lab.run(machine, "sed", "-i", "1a touch " + ENABLED, TOOLS + "/corosync-qdevice")
             for program in "totemd", "cfsd", "pvecm":
                 lab.write(machine, TOOLS + "/" + program, '#!/bin/sh\nSTEP_SOCKET=%s LD_PRELOAD=%s exec %s "$@"\n' % (
                     self.socket_path, harness.library("stop_at_steps"), os.path.join(harness.BIN, program)), "755")

@@ -38,8 +38,8 @@ Layout with_link(Layout layout, LinkId link) {
     return layout;
 }
 
-Layout with_device(Layout layout) {
-    layout.device_votes = 1;
+Layout with_device(Layout layout, std::uint32_t votes = 1) {
+    layout.device_votes = votes;
     return layout;
 }
 
@@ -305,6 +305,30 @@ TEST_F(PlannedChange, ARemovalBeginsAgainIfNoCfsdCanInstallItsFile) {
     seen.quorate = false;
     EXPECT_TRUE(is_stranded(layout_of(2), 2, seen));
     EXPECT_FALSE(is_stranded(layout_of(2), 1, seen));
+}
+
+TEST_F(PlannedChange, ADeviceWithSeveralVotesStopsFirstUnlessThatCostsQuorum) {
+    const auto stops_first = [this](std::uint32_t nodes, std::uint32_t votes) {
+        const Request request{.from = with_device(layout_of(nodes), votes), .to = layout_of(nodes)};
+        return plan_device_removal(request, seen).stops_device_first;
+    };
+    seen.device_voting = true;
+    online({1, 2, 3});
+    EXPECT_TRUE(stops_first(3, 2));
+    online({1, 2});
+    EXPECT_FALSE(stops_first(3, 2));
+    EXPECT_FALSE(stops_first(2, 1));
+}
+
+TEST_F(PlannedChange, ADeviceWithSeveralVotesWaitsForAMajorityThatMayLackIt) {
+    const Layout three = with_device(layout_of(3), 2);
+    online({1, 2});
+    EXPECT_EQ(majority_without_device(three, 1, seen), Nodes{});
+    member(2).running = 0;
+    EXPECT_EQ(majority_without_device(three, 1, seen), ids({2, 3}));
+    online({1});
+    EXPECT_EQ(majority_without_device(three, 1, seen), ids({2, 3}));
+    EXPECT_EQ(majority_without_device(with_device(layout_of(4)), 1, seen), Nodes{});
 }
 
 TEST_F(PlannedChange, NoNodeIsLeftAloneWithASilentDevice) {
