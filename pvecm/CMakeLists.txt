@@ -48,5 +48,6 @@ target_link_libraries(pvecm_guests PRIVATE nlohmann_json::nlohmann_json)
 target_link_libraries(pvecm_commands PUBLIC pvecm_guests)
 
 add_executable(pvecm main.cc client_doors.cc system_host.cc system/system_daemons.cc)
-target_link_libraries(pvecm PRIVATE pvecm_commands totem_host quorate_options)
+pkg_check_modules(CPG_DOOR REQUIRED IMPORTED_TARGET libcpg)
+target_link_libraries(pvecm PRIVATE pvecm_commands totem_host quorate_options PkgConfig::CPG_DOOR)
 target_compile_options(pvecm PRIVATE -Og)

@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 
 #include "totem/core/result.h"
 #include "totemctl/engine/quorum_view.h"
@@ -42,6 +44,12 @@ class Cluster {
     [[nodiscard]] virtual std::optional<ClusterError> reload() = 0;
     // Ends the ring daemon of another member; empty when the request is sent.
     [[nodiscard]] virtual std::optional<ClusterError> kill_node(totem::NodeId node) = 0;
+    // Keeps this process in one process group until it ends. After a restart of the engine, the
+    // next call joins again.
+    [[nodiscard]] virtual std::optional<ClusterError> stay_in_group(std::string_view group) = 0;
+    // The nodes that have a process in it.
+    [[nodiscard]] virtual totem::Result<std::set<totem::NodeId>, ClusterError> nodes_in_group(
+        std::string_view group) = 0;
     // The name that the resolver has for a numeric address, else the address.
     [[nodiscard]] virtual std::string name_of(const std::string& address) = 0;
 };

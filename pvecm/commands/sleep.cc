@@ -10,6 +10,7 @@
 #include "pvecm/membership/node_list.h"
 #include "pvecm/sleep/preview.h"
 #include "pvecm/sleep/proxmox_notes.h"
+#include "totem/process/wait_until.h"
 #include "totemctl/health/files_text.h"
 
 namespace pvecm {
@@ -24,6 +25,29 @@ using totem::NodeId;
 // While this file exists, `wake -boot` leaves the node's mark alone. A boot removes it, and
 // so does quorate-suspend.service at a resume.
 std::string wake_done_path(const Context& context) { return context.lock_path + ".wake-done"; }
+
+// `wake -boot` is in this process group until it is done.
+constexpr std::string_view kWakingGroup = "quorate_waking";
+
+// Another node's `wake -boot` would take the new mark for one from before its boot, and remove it.
+Error await_end_of_boot(Context& context, const SleepState& state, NodeId node) {
+    const std::string& name = state.names.at(node);
+    Error error;
+    const auto ended = [&] {
+        const auto waking = context.cluster.nodes_in_group(kWakingGroup);
+        error = waking ? Error{} : waking.error().text;
+        return !waking || !waking->contains(node);
+    };
+    if (node == state.seen.self || ended()) {
+        return error;
+    }
+    context.err << "waiting until " << name << " has woken up after its boot\n";
+    return totem::process::wait_until(ended, std::chrono::seconds{30})
+               ? error
+               : name +
+                     " is still waking up, so nothing was changed. 'journalctl -u quorate-wake' "
+                     "there says why";
+}
 
 totem::Result<NodeId, std::string> listed_node(const SleepState& state, const std::string& word) {
     const auto* node = membership::find_node(state.file.config(), word);
@@ -114,6 +138,9 @@ Error put_to_sleep(Context& context, const Values& values) {
     if (Error error = request ? sleep_refusal(context, *state) : request.error()) {
         return error;
     }
+    if (Error error = await_end_of_boot(context, *state, request->sleeps)) {
+        return error;
+    }
     if (Error error = carry_out(context, values, *request)) {
         return error;
     }
@@ -139,10 +166,11 @@ Error wake_up(Context& context, const Values& values) {
 // Also on a node that is not marked, since a crash may have interrupted a change of the votes.
 Error wake_after_boot(Context& context) {
     const auto view = context.cluster.look();
-    if (!view || !view->quorate) {
-        return view ? "this node has no quorum. '" + context.tool +
-                          " explain' says which node to start"
-                    : view.error().text;
+    if (const auto error = view ? context.cluster.stay_in_group(kWakingGroup) : view.error()) {
+        return error->text;
+    }
+    if (!view->quorate) {
+        return "this node has no quorum. '" + context.tool + " explain' says which node to start";
     }
     const bool in_use = std::ranges::any_of(
         view->listed, [](const ListedNode& node) { return node.asleep || node.own_votes; });

@@ -347,10 +347,10 @@ class PowerCuts(health_lab.HealthTest):
             self.assert_files(before & after, cut.acknowledged)
         else:
             self.obey("a mount", lambda: all(map(self.lab.files_status, before)), [])
-        if name_of(self.command) in ("sleep", "wake"):  # until then, a node's boot may still wake it
-            self.obey("the end of the boot", lambda: self.power.have_booted(after), involved)
         if row.repeat and cut.after != "the end":
             self.run_on(self.node, "pvecm " + (row.again or self.command), row.done)
+        if name_of(self.command) == "sleep":  # which must not undo the command
+            self.obey("the end of the boot", lambda: self.power.have_booted(after), involved)
         self.obey("the new cluster", lambda: self.one_cluster(after, after), involved)
         if cut.after != "the end" or name_of(self.command) != "sleep":  # a boot ends a sleep
             self.obey("the command's effect", lambda: not any(

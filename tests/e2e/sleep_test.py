@@ -81,6 +81,18 @@ class Sleeping(sleep_lab.SleepTest):
         self.assertIn("1 node1 this node, keeper 2 node2 asleep 3 node3 asleep",
                       self.said(1, "status", "-watch", "-count", "1"))
 
+    def test_a_node_that_is_still_waking_is_put_to_sleep(self):
+        lab = self.start(2, token=1000)
+        lab.pvecm(1, "sleep", "node2", "-yes")
+        lab.run(1, "mkdir", "/etc/pve/priv/lock/nodelist")  # holds up the waking
+        waking = self.boot(2, [])
+        wait_for("the waking", lambda: "quorate_waking" in lab.shell(1, "totemctl cpg -n"), 30)
+        sleeping = lab.background(1, "sh", "-c", "pvecm sleep node2 -yes 2>&1")
+        self.assertIn("waiting until node2 has woken up", sleeping.stdout.readline())
+        lab.run(1, "rmdir", "/etc/pve/priv/lock/nodelist")
+        harness.finish([waking, sleeping], 90)
+        self.assertEqual(self.votes(1), "3k 1z")
+
     def test_the_keeper_keeps_quorum_when_another_tool_lists_a_node(self):
         """As Proxmox's addnode does, it only writes the file. The new node starts later, or never."""
         lab = self.start(3, transport="knet", token=1000)

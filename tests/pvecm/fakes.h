@@ -90,6 +90,13 @@ class FakeCluster final : public pvecm::Cluster {
         killed.push_back(node);
         return std::nullopt;
     }
+    std::optional<pvecm::ClusterError> stay_in_group(std::string_view /*group*/) override {
+        return std::nullopt;
+    }
+    totem::Result<std::set<totem::NodeId>, pvecm::ClusterError> nodes_in_group(
+        std::string_view /*group*/) override {
+        return std::set<totem::NodeId>{};
+    }
     std::string name_of(const std::string& address) override { return "host-" + address; }
 
     pvecm::View view = view_of({1, 2, 3}, 3, 9);
