@@ -154,12 +154,26 @@ std::string start_devices(Context& context, NodeSessions& sessions) {
                  "5403 is open; corosync-qdevice-tool -s has details";
 }
 
-constexpr std::string_view kDeviceExists = "QDevice already configured!";
+std::string forced_setup(const Values& values) {
+    std::string text = "pvecm qdevice setup " + totem::shell_word(values.text("address"));
+    for (const std::string option : {"archive", "network"}) {
+        if (const std::string* value = values.find(option)) {
+            text += " -" + option + ' ' + totem::shell_word(*value);
+        }
+    }
+    return text + " -force";
+}
 
-std::string why_no_device(const ClusterNodes& cluster, bool force) {
+// After a reboot, nothing tells the remains of an interrupted setup from a device that is in use.
+std::string how_to_replace(const Values& values) {
+    return " If a setup was interrupted, or qnetd's database was replaced, run: " +
+           forced_setup(values);
+}
+
+std::string why_no_device(const Values& values, const ClusterNodes& cluster, bool force) {
     const std::string& name = cluster.config.totem.cluster_name;
     if (!force && !cluster.config.quorum.device.model.empty()) {
-        return std::string{kDeviceExists};
+        return "QDevice already configured!" + how_to_replace(values);
     }
     if (!force && cluster.nodes.size() % 2 != 0) {
         return "Clusters with an odd node count are not officially supported!";
@@ -175,18 +189,12 @@ struct DeviceSetup {
 };
 
 std::string unfinished_setup_text(const Values& values, const ClusterNodes& cluster) {
-    std::string text = cluster.config.quorum.device.model.empty()
-                           ? "\n"
-                           : "\nThe QDevice's vote is gone until the setup has finished, so keep "
-                             "all nodes running.\n";
-    text += "To finish the setup, run: pvecm qdevice setup " +
-            totem::shell_word(values.text("address"));
-    for (const std::string option : {"archive", "network"}) {
-        if (const std::string* value = values.find(option)) {
-            text += " -" + option + ' ' + totem::shell_word(*value);
-        }
-    }
-    return text + " -force";
+    const std::string text =
+        cluster.config.quorum.device.model.empty()
+            ? "\n"
+            : "\nThe QDevice's vote is gone until the setup has finished, so keep "
+              "all nodes running.\n";
+    return text + "To finish the setup, run: " + forced_setup(values);
 }
 
 std::string install_device(Context& context, const Values& values, const ClusterNodes& cluster,
@@ -203,7 +211,8 @@ std::string install_device(Context& context, const Values& values, const Cluster
     // With an archive, certificates are made again at no loss, so any node can repeat the command.
     if (!setup.replace && !setup.archive &&
         std::ranges::any_of(*states, [](const Message& one) { return one.has("store"); })) {
-        return "QDevice certificate store already initialised, set force to delete!";
+        return "QDevice certificate store already initialised, set force to delete!" +
+               how_to_replace(values);
     }
     Authority authority{values.text("address"), setup.archive};
     std::string error = change.begin().value_or("");
@@ -227,13 +236,8 @@ totem::Result<QnetdArchive, std::string> deliver_archive(Context& context, const
                                                          bool replace) {
     const auto cluster = ClusterNodes::read(context);
     const std::string refusal =
-        cluster ? check_mounted(context).value_or(why_no_device(*cluster, replace))
+        cluster ? check_mounted(context).value_or(why_no_device(values, *cluster, replace))
                 : cluster.error();
-    if (refusal == kDeviceExists) {
-        return totem::Unexpected{refusal +
-                                 " If qnetd's database was replaced, or the setup was interrupted, "
-                                 "repeat the command with -force"};
-    }
     if (!refusal.empty()) {
         return totem::Unexpected{refusal};
     }
@@ -261,7 +265,7 @@ std::string set_up_device(Context& context, const Values& values) {
     if (!draft) {
         return draft.error();
     }
-    std::string error = why_no_device(*cluster, replace);
+    std::string error = why_no_device(values, *cluster, replace);
     if (error.empty()) {
         add_device(*draft, values.text("address"));
         error = change.plan(*draft, {.request = {.concerns_all = true}}).value_or("");

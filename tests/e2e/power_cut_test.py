@@ -52,8 +52,8 @@ class Row:
     joins: str = ""
     goes: str = ""  # a node that is no member afterwards
     dead: bool = False  # that node never boots again
-    done: str = "^$"  # a repeated command may fail with these words if it has nothing left to do
-    again: str = ""  # what the manual says to repeat, if not the same command
+    # A repeated command may fail with these words if it has nothing left to do. A group is the command that it advises.
+    done: str = "^$"
     repeat: bool = True
     apart: bool = True  # sides boot apart. The manual exempts nodes that were declared off
     alone: bool = False  # node1 repeats the command before the other machines boot
@@ -148,7 +148,7 @@ ROWS = {
                 "for node in $(seq {last} -1 2); do pvecm sleep node$node -yes; done"),
     "expected": Row("expected 1 -yes", "true", others_are_off, ("three",), repeat=False),
     "qdevice_setup": Row("qdevice setup 10.99.0.4{force}", "pvecm status | grep A,V,", without_device,
-                         again="qdevice setup 10.99.0.4 -force"),
+                         done="If a setup was interrupted.* run: (pvecm .*)"),
     "qdevice_remove": Row("qdevice remove", NO_DEVICE, with_device, done="No QDevice configured"),
     "qdevice_remove_while_a_node_is_off": Row("qdevice remove -yes", in_conf("device", 0), last_and_device_are_off,
                                               done="No QDevice configured", apart=False),
@@ -238,6 +238,8 @@ class PowerCuts(health_lab.HealthTest):
         status, out, err = self.lab.attempt(node, "bash", "-ec", command, typed="yes\n", timeout=600)
         self.tell("node%d# %s: exit %d%s" % (node, command, status, "\n" + out + err if status else ""))
         self.assertTrue(status == 0 or excuse != "^$" and re.search(excuse, err), "%s has failed" % command)
+        for advised in re.search(excuse, err).groups() if status else ():
+            self.run_on(node, advised)
 
     # ---- what the machines show ----------------------------------------------------------------
 
@@ -348,7 +350,7 @@ class PowerCuts(health_lab.HealthTest):
         else:
             self.obey("a mount", lambda: all(map(self.lab.files_status, before)), [])
         if row.repeat and cut.after != "the end":
-            self.run_on(self.node, "pvecm " + (row.again or self.command), row.done)
+            self.run_on(self.node, "pvecm " + self.command, row.done)
         if name_of(self.command) == "sleep":  # which must not undo the command
             self.obey("the end of the boot", lambda: self.power.have_booted(after), involved)
         self.obey("the new cluster", lambda: self.one_cluster(after, after), involved)
