@@ -230,5 +230,20 @@ TEST_F(DeviceRemoval, CostsARingThatHasWorkedAllAlongNoQuorum) {
     EXPECT_EQ(property(), "K2");
 }
 
+TEST_F(DeviceRemoval, MayCostQuorumAfterALongLossButNotAfterAShortOne) {
+    for (const Duration loss : {70s, 10s}) {
+        Checker& checker = start();
+        form(checker, 0b10, 3, false);
+        now += loss;
+        form(checker, 0b10, 3);
+        const RingId ring{NodeId{1}, rings};
+        remove(checker, false);
+        now += 1h;
+        checker.on(QuorumView{at(1), false, false, ring, ring, 0b10, 3, 3});
+        checker.on(QuorumInput{at(1), Input::kRemedy, 3});
+        EXPECT_EQ(property(), loss < 60s ? "K2" : "");
+    }
+}
+
 }  // namespace
 }  // namespace sim::untidy_checkers_test
