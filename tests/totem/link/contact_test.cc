@@ -196,6 +196,25 @@ TEST(Relaying, BridgesAPairThatIsCutInOneOrBothDirections) {
     }
 }
 
+TEST(Relaying, ReportsItsEndWhenThePeerReturnsWithoutTheLayer) {
+    Ring ring(3);
+    ring.delay_of = dropping([](const Packet& p) { return p.from + p.to == 3; });
+    ring.run(20 * kTimeout);
+    ring.at(2).running = false;
+    const totem::MergeDetect unmarked{NodeId{2}, NodeId{2}, Fabric::kRing};
+    ring.step(1, [&](auto& layer, auto& out) {
+        layer.receive(ring.now(), {{}, encode(ring.pool(), unmarked), NodeId{2}}, out);
+    });
+    ring.run(2 * kTimeout);
+    std::vector<std::uint64_t> relays;
+    for (const totem::Trace& trace : ring.at(1).traces) {
+        if (trace.kind == TraceKind::kRelayed) {
+            relays.push_back(trace.a);
+        }
+    }
+    EXPECT_EQ(relays, (std::vector<std::uint64_t>{3, 0}));
+}
+
 TEST(Relaying, CrossesAChainAndNoticesWhenItBreaks) {
     Ring ring(6);
     ring.delay_of =
