@@ -253,7 +253,7 @@ std::optional<HostCommand> ConfigHost::finish_install(Instant now) {
     const rejoin::Installation how = rejoin::plan_installation(present, fetched_);
     const bool keep = how == rejoin::Installation::kKeep;
     const ClusterConfig before = config_in(on_disk_, world_.options);
-    if (!keep && fetched_.text != running_) {
+    if (fetched_.ends_override || (!keep && fetched_.text != running_)) {
         world_.recorder.publish(QuorumInput{{now, node_, life_},
                                             QuorumInput::Kind::kFetched,
                                             static_cast<std::uint32_t>(fetched_.version)});
