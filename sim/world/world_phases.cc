@@ -17,14 +17,27 @@ namespace {
 // docs/internals/protocol.md, GATHER).
 constexpr std::uint64_t kRingsAfterHeal = 5;
 
-bool any_in_quarantine(const SimNodes& nodes, NodeMask among) {
+// L23, `waited` after the repair. A peer's neighbours pass on no news of it while they quarantine
+// it. So for a node that `cuts` part from the peer, the time counts from the end of theirs.
+bool may_last(Duration waited, const OneWayCuts& cuts, NodeMask node, NodeMask peer) {
+    const bool parted = std::ranges::any_of(cuts, [&](const OneWayCut& cut) {
+        return ((cut.from & node) != 0 && (cut.to & peer) != 0) ||
+               ((cut.from & peer) != 0 && (cut.to & node) != 0);
+    });
+    return waited < kQuarantineEndsWithin * (parted ? 2 : 1);
+}
+
+// Only quarantines that may still last count.
+bool any_in_quarantine(const SimNodes& nodes, NodeMask among, Duration waited,
+                       const OneWayCuts& cuts) {
     for (std::uint32_t node = 0; node < nodes.size(); ++node) {
         if ((among & mask_of(node)) == 0 || nodes[node]->stack() == nullptr) {
             continue;
         }
         for (const auto& contact : nodes[node]->stack()->stack().contacts().peers) {
-            if (contact.withdrawal == totem::link::Withdrawal::kQuarantined &&
-                (among & mask_of_ids({&contact.peer, 1})) != 0) {
+            const NodeMask peer = among & mask_of_ids({&contact.peer, 1});
+            if (contact.withdrawal == totem::link::Withdrawal::kQuarantined && peer != 0 &&
+                may_last(waited, cuts, mask_of(node), peer)) {
                 return true;
             }
         }
@@ -67,8 +80,13 @@ bool World::has_settled() {
 void World::on_phase() {
     // The time that a heal may take counts from when all nodes have one corosync.conf, and none
     // is in quarantine.
+    const bool cuts_last =
+        std::ranges::any_of(phases_, [](const auto& due) { return due.second == Phase::kWhole; }) &&
+        !options_.lasting_cuts.empty() &&
+        connects(graph_with(options_.nodes, options_.lasting_cuts), core_);
     const bool quarantine =
-        healed_ && now_ < repaired_at_ + kQuarantineEndsWithin && any_in_quarantine(nodes_, core_);
+        healed_ && any_in_quarantine(nodes_, core_, now_ - repaired_at_,
+                                     cuts_last ? options_.lasting_cuts : OneWayCuts{});
     if (const Instant agreed = quarantine ? now_ : faults_.converged_at(now_);
         healed_ && agreed > healed_at_) {
         postponed_ += agreed - healed_at_;
