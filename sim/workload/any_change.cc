@@ -3,6 +3,7 @@
 #include <array>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "sim/model/random.h"
@@ -63,21 +64,28 @@ class AnyChange {
                                  : std::string(draws_.pick(kNames));
     }
 
-    void note_path(const std::string& path) {
-        request_->lock = (path + "/").starts_with("/priv/lock/");
+    // What lies within a lock's directory is an ordinary file, and so is a file beside the locks.
+    cfs::Change note_lock(const std::string& path, cfs::Change change) {
+        constexpr std::string_view kLocks = "/priv/lock";
+        const bool as_a_lock = std::holds_alternative<cfs::MakeDirectory>(change) ||
+                               std::holds_alternative<cfs::RemoveDirectory>(change) ||
+                               std::holds_alternative<cfs::SetTime>(change) ||
+                               std::holds_alternative<cfs::RequestUnlock>(change);
+        request_->lock = as_a_lock && (path == kLocks || path.substr(0, path.rfind('/')) == kLocks);
+        return change;
     }
 
     cfs::Change on_an_inode() {
         const OpenFile file = open(500);
         const cfs::EntryRef entry = tree_->find(file.inode);
-        note_path(file.path);
         request_->data.assign(1 + draws_.below(20), std::byte{'a'});
-        return draws_.pick(std::array<cfs::Change, 7>{
+        const cfs::Change change = draws_.pick(std::array<cfs::Change, 7>{
             cfs::Write{file.inode, {{draws_.below(30), request_->data}}},
             cfs::Append{file.inode, request_->data}, cfs::Truncate{file.inode, draws_.below(30)},
             cfs::SetTime{file.inode, entry->mtime + 1}, cfs::SetTime{file.inode, entry->mtime / 2},
             cfs::SetOwnerOnly{file.inode, !entry->owner_only},
             cfs::RequestUnlock{file.inode, entry->version}});
+        return note_lock(file.path, change);
     }
 
     cfs::Change on_a_name(std::uint64_t ticket) {
@@ -85,26 +93,23 @@ class AnyChange {
         const std::uint32_t what = draws_.below(10);
         request_->name = name_in(from.inode, what < 4 ? 150 : 850);
         const std::string& name = request_->name;
-        note_path(from.path + "/" + name);
         const bool exclusive = draws_.chance(300);
         if ((what == 1 || what == 6) && draws_.chance(500)) {
             request_->data.assign(draws_.below(30), std::byte{'p'});
-            request_->lock = false;  // it is recorded as a rename
             return cfs::Put{from.inode, name, inode_of_put(ticket), !exclusive, request_->data};
         }
         if (what < 6) {
-            return std::array<cfs::Change, 6>{cfs::Create{from.inode, name, exclusive},
-                                              cfs::Create{from.inode, name, exclusive},
-                                              cfs::MakeDirectory{from.inode, name},
-                                              cfs::MakeDirectory{from.inode, name},
-                                              cfs::Unlink{from.inode, name},
-                                              cfs::RemoveDirectory{from.inode, name}}
-                .at(what);
+            const std::array<cfs::Change, 6> changes{cfs::Create{from.inode, name, exclusive},
+                                                     cfs::Create{from.inode, name, exclusive},
+                                                     cfs::MakeDirectory{from.inode, name},
+                                                     cfs::MakeDirectory{from.inode, name},
+                                                     cfs::Unlink{from.inode, name},
+                                                     cfs::RemoveDirectory{from.inode, name}};
+            return note_lock(from.path + "/" + name, changes.at(what));
         }
         const cfs::Inode to = draws_.chance(300) ? from.inode : open(50).inode;
         request_->other_name = draws_.chance(300) ? name : name_in(to, 400);
         const std::string& new_name = request_->other_name;
-        request_->lock = false;
         if (what < 9) {
             return cfs::Move{from.inode, name, to, new_name, exclusive};
         }
