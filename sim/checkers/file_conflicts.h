@@ -37,9 +37,11 @@ class FileConflicts : public Checker {
         const cfs::Obstacle before = std::exchange(node.obstacle, event.status->obstacle);
         node.read_only_since =
             before == cfs::Obstacle::kNone ? event.where.at : node.read_only_since;
+        const NodeMask group = mask_of_ids(event.status->members);
+        node.met_at = std::exchange(node.group, group) != group ? event.where.at : node.met_at;
         if (node.obstacle == cfs::Obstacle::kConflict && before != node.obstacle &&
             applies("S23", lost_majority(*ledger_))) {
-            check(event, node.read_only_since);
+            check(event, node);
         }
         overridden_ &= has_met_all(event) ? ~mask_of(event.where.node) : overridden_;
     }
@@ -51,6 +53,8 @@ class FileConflicts : public Checker {
         std::vector<std::pair<Ref, Instant>> left;  // states that it has given up
         cfs::Obstacle obstacle = cfs::Obstacle::kStarting;
         Instant read_only_since{};
+        NodeMask group = 0;
+        Instant met_at{};  // when `group` formed
     };
 
     // In a regular epoch, with every node that has files.
@@ -65,13 +69,13 @@ class FileConflicts : public Checker {
         return all;
     }
 
-    // A slow node may report a conflict that the others have ended `since`.
-    void check(const FileStatus& event, Instant since) {
+    // A slow node may report a conflict that the others have ended since it became read-only.
+    void check(const FileStatus& event, const Node& node) {
         std::vector<Ref> states;
         for (const NodeId member : event.status->members) {
             states.push_back(ledger_->replica(totem::raw(member) - 1).applied);
             for (const auto& [state, at] : nodes_.at(totem::raw(member) - 1).left) {
-                states.insert(states.end(), at >= since ? 1 : 0, state);
+                states.insert(states.end(), at >= node.read_only_since ? 1 : 0, state);
             }
         }
         const bool two_node = ledger_->replica(event.where.node).quorum.two_node;
@@ -79,7 +83,7 @@ class FileConflicts : public Checker {
         for (const Ref a : states) {
             for (const Ref b : states) {
                 const bool open = breach && !ledger_->related(a, b);
-                breach = open ? oracle::judge_conflict(conflict(a, b, since, two_node)) : breach;
+                breach = open ? oracle::judge_conflict(conflict(a, b, node, two_node)) : breach;
             }
         }
         if (breach) {
@@ -89,7 +93,7 @@ class FileConflicts : public Checker {
         }
     }
 
-    [[nodiscard]] oracle::Conflict conflict(Ref a, Ref b, Instant since, bool two_node) const {
+    [[nodiscard]] oracle::Conflict conflict(Ref a, Ref b, const Node& node, bool two_node) const {
         const NodeMask forgot = ledger_->former_holders(ledger_->side(a, b).back());
         const auto helps = [forgot](const Step& step) { return (step.quorum.group & forgot) != 0; };
         return {
@@ -97,12 +101,29 @@ class FileConflicts : public Checker {
             .forgotten = ledger_->side_has(b, a, helps),
             .both_wrote =
                 ledger_->side_has(a, b, &Step::write) && ledger_->side_has(b, a, &Step::write),
-            .one_is_majority = !two_node && (is_majority(a, b, since) || is_majority(b, a, since))};
+            .one_is_majority = !two_node && (is_majority(a, b, node) || is_majority(b, a, node))};
     }
 
-    // New votes after an override prove no majority against a side that forked earlier.
-    [[nodiscard]] bool is_majority(Ref own, Ref other, Instant since) const {
+    // A member of the node's group had the write, and has given it up before that group formed.
+    [[nodiscard]] bool lost_earlier(Ref write, const Node& node) const {
+        const auto had_it = [&](const auto& left) {
+            return left.second <= node.met_at && ledger_->follows(left.first, write);
+        };
+        bool lost = false;
+        for (std::uint32_t member = 0; member < nodes_.size(); ++member) {
+            lost |= (node.group & mask_of(member)) != 0 &&
+                    !ledger_->follows(ledger_->replica(member).applied, write) &&
+                    std::ranges::any_of(nodes_[member].left, had_it);
+        }
+        return lost;
+    }
+
+    // New votes after an override prove no majority against a side that forked earlier. Nor does a
+    // write that has already lost make one of the override that continues it.
+    [[nodiscard]] bool is_majority(Ref own, Ref other, const Node& node) const {
         const bool overrode = ledger_->side_has(own, other, &Step::overridden);
+        const bool wrote_overridden = ledger_->side_has(
+            own, other, [](const Step& step) { return step.write && step.overridden; });
         const auto has_new_votes = [&](const Step& step) {
             Ref before = step.parent;
             while (!step.overridden && ledger_->step(before).overridden) {
@@ -112,10 +133,12 @@ class FileConflicts : public Checker {
                    (!step.quorum.same_votes(ledger_->step(step.parent).quorum) ||
                     !step.quorum.same_votes(ledger_->step(before).quorum));
         };
-        const auto binds = [since](const Step& step) {
-            return step.write && step.committed && *step.committed <= since;
+        const auto binds = [&](Ref ref) {
+            const Step& step = ledger_->step(ref);
+            return step.write && step.committed && *step.committed <= node.read_only_since &&
+                   !(wrote_overridden && lost_earlier(ref, node));
         };
-        return ledger_->side_has(own, other, binds) &&
+        return std::ranges::any_of(ledger_->side(own, other), binds) &&
                !ledger_->side_has(own, other, has_new_votes);
     }
 

@@ -256,6 +256,26 @@ TEST(FileSides, WithTwoNodeAnEarlierMajorityNeedsAChoice) {
     }
 }
 
+// Nodes 0 and 1 write. Node 1 may then yield to node 2's override, before all three meet.
+TEST(FileSides, AnOverrideOnALostWriteIsNoMajority) {
+    for (const auto& [yields, overrides] : {std::pair(true, true), {true, false}, {false, true}}) {
+        PartedCluster h;
+        h.open(2, 0b011);
+        h.write(0, 0b011);
+        h.write_alone(2, 3);
+        if (overrides) {
+            h.write_alone(0, 4);
+        }
+        if (yields) {
+            h.adopt(1, h.place(2), 0b110, 5);
+        }
+        ASSERT_EQ(h.property(), "");
+        h.report(0, cfs::Obstacle::kNone, {id_of(0)});
+        h.report_conflict(0);
+        EXPECT_EQ(h.property(), yields && overrides ? "" : "S23");
+    }
+}
+
 TEST(FileSides, WithADeviceARolledBackHalfHidesAnAcknowledgement) {
     for (const bool device : {true, false}) {
         PartedCluster h;
