@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "sim/trace/config_record.h"
+
 namespace sim {
 
 void ConfigConvergence::on(const Failed& event) {
@@ -14,12 +16,26 @@ void ConfigConvergence::on(const Failed& event) {
 
 void ConfigConvergence::on(const ConfigLoaded& event) {
     nodes_[event.where.node].version = event.config.version;
+    nodes_[event.where.node].edit = event.config.edit;
     restored_ |= event.restored ? mask_of(event.where.node) : 0;
     nodes_[event.where.node].file = nodes_[event.where.node].last_file =
         combine(event.config.identity(), event.config.edit);
     if (std::exchange(nodes_[event.where.node].listed, event.config.listed) !=
         event.config.listed) {
         on_cause(event.where);
+    }
+}
+
+void ConfigConvergence::on(const ConfigStep& event) {
+    if (event.kind == ConfigStep::Kind::kOverruled) {
+        overrules_rival_ = unconfirmed_rivals_.contains(event.file.edit);
+    } else if (event.kind == ConfigStep::Kind::kWritten) {
+        const auto base = unconfirmed_rivals_.find(event.before.edit);
+        if (std::exchange(writes_rival_, false)) {
+            unconfirmed_rivals_[event.file.edit] = event.file.edit;
+        } else if (base != unconfirmed_rivals_.end()) {
+            unconfirmed_rivals_[event.file.edit] = base->second;
+        }
     }
 }
 
@@ -51,7 +67,7 @@ const char* ConfigConvergence::excuse() const {
             return "a restored node beside a forced file";
         }
     }
-    if (rival_ != 0) {
+    if (rival_ != 0 || overrules_rival_) {
         return "an edit without a majority";
     }
     return !has_cfsd_ && (repairs_draft_ || runs_unconfirmed()) ? "an unconfirmed file without cfsd"
@@ -62,6 +78,11 @@ void ConfigConvergence::on_confirmed(const QuorumInput& event) {
     const std::uint64_t file = nodes_[event.where.node].file;
     nodes_[event.where.node].confirmed = {event.value, file};
     confirmed_by_[{event.value, file}] |= mask_of(event.where.node);
+    if (const auto found = unconfirmed_rivals_.find(nodes_[event.where.node].edit);
+        found != unconfirmed_rivals_.end()) {
+        std::erase_if(unconfirmed_rivals_,
+                      [rival = found->second](const auto& each) { return each.second == rival; });
+    }
     const auto has_it = [file](const Node& node) {
         return node.last_file == 0 || node.last_file == file;
     };
@@ -79,6 +100,8 @@ void ConfigConvergence::on_confirmed(const QuorumInput& event) {
 void ConfigConvergence::on_device_removed(const QuorumInput& event) {
     rival_ = 0;
     rival_writers_ = 0;
+    std::erase_if(unconfirmed_rivals_,
+                  [&](const auto& each) { return each.first == nodes_[event.where.node].edit; });
     for (auto& [version, writers] : rivals_) {
         writers &= version > event.value ? ~mask_of(event.where.node) : writers;
         rival_ = writers != 0 ? version : rival_;
@@ -94,6 +117,7 @@ void ConfigConvergence::on_remedy(const QuorumInput& event) {
     if (excuse() == nullptr && event.value != kLeave && !(event.value == kWake && side_chosen_)) {
         violate(event.where, "K3", "a command is needed although every edit had a majority");
     }
+    overrules_rival_ = false;
     // Among three or more rivals, a node may first be given a file that loses later.
     if (++commands_ > 2 * nodes_.size()) {
         violate(event.where, "K1", "the commands that the nodes name do not end the difference");
@@ -109,6 +133,7 @@ void ConfigConvergence::on(const QuorumInput& event) {
     } else if (event.kind == Kind::kOverride) {
         may_part_ = overridden_ = true;
     } else if (event.kind == Kind::kRivalEdit) {
+        writes_rival_ = true;
         rival_ = std::max(rival_, event.value);
         rival_writers_ |= mask_of(event.where.node);
         rivals_[event.value] |= mask_of(event.where.node);

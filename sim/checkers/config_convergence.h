@@ -28,6 +28,7 @@ class ConfigConvergence : public Checker {
     void on(const Started& event) override { on_cause(event.where); }
     void on(const Failed& event) override;
     void on(const ConfigLoaded& event) override;
+    void on(const ConfigStep& event) override;
     void on(const QuorumInput& event) override;
     void on(const QuorumView& event) override;
     void on(const Configured& event) override;
@@ -42,6 +43,7 @@ class ConfigConvergence : public Checker {
         NodeMask members = 0;
         NodeMask listed = 0;
         std::uint32_t version = 0;
+        std::uint32_t edit = 0;
         std::uint64_t file = 0;       // differs for each text
         std::uint64_t last_file = 0;  // `file`, also while it is off
         File confirmed{};             // by it, last
@@ -73,6 +75,11 @@ class ConfigConvergence : public Checker {
     std::map<std::uint32_t, NodeMask> rivals_;  // the writers of each such version
     bool repairs_draft_ = false;                // a command has been run beside an unconfirmed file
     std::map<File, NodeMask> confirmed_by_;     // never by no node
+    // Edits without a majority that no node has confirmed, and those that build on one, with that
+    // one. A tree can still hold them when all hosts have moved on.
+    std::map<std::uint32_t, std::uint32_t> unconfirmed_rivals_;
+    bool writes_rival_ = false;     // the next edit is one
+    bool overrules_rival_ = false;  // the next command replaces one in a tree
     bool healed_ = false;
     Instant last_cause_{};
     std::uint32_t commands_ = 0;

@@ -36,7 +36,9 @@ void draw_leftovers(Draws& draws, std::uint32_t listed, Options& options) {
         quorum.tie_breaker = {votequorum::TieBreaker::Kind::kLowest};
     } else if (draws.chance(250)) {
         options.two_node = true;
-        quorum.never_wait = draws.chance(500);
+        // wait_for_all would wait for a vote that no node has, and no file could ever be written.
+        quorum.never_wait =
+            draws.chance(500) || (options.files.on && quorum.expected_votes > listed);
     }
 }
 

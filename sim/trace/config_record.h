@@ -18,6 +18,7 @@ struct ConfigStep {
         kBooted,     // totemd has loaded `file` at its first start since the machine has booted
         kCopied,     // by the command that a node has named
         kAsked,      // another node has just sent this one a request for its file
+        kOverruled,  // the named command that follows is to replace `file` in this node's tree
     };
     Where where;
     Kind kind{};

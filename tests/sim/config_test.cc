@@ -8,6 +8,9 @@
 #include <gtest/gtest.h>
 
 #include "sim/checkers/config_convergence.h"
+#include "sim/model/quorum_rules.h"
+#include "sim/model/untidy_faults.h"
+#include "sim/trace/config_record.h"
 #include "sim/world/world.h"
 
 namespace sim::config_test {
@@ -162,6 +165,55 @@ TEST_F(ConfigChecker, AQuorateRingMayOnlyGrowOnceFaultsAreOver) {
 TEST_F(ConfigChecker, ACommandNeedsAReason) {
     checker.on(QuorumInput{at(1s), Kind::kRemedy, 1});
     EXPECT_EQ(property(), "K3");
+}
+
+// Edit 1 has no majority, edit 2 builds on it, and edit 3 does not. All nodes confirm `confirmed`.
+std::string verdict_on_overruling(std::uint32_t confirmed, std::uint32_t in_tree, int commands) {
+    Findings findings;
+    Options options = draw_options(1, 3, 60s, "config-files", Layer::kStack);
+    options.sends_config = true;
+    ConfigConvergence checker{findings, options};
+    const auto file = [&options](std::uint32_t edit) {
+        ClusterConfig config = first_config(options);
+        config.version = 2;
+        config.edit = edit;
+        return config;
+    };
+    const Where where{Instant{1s}, 0, 1};
+    checker.on(QuorumInput{where, Kind::kRivalEdit, 2});
+    checker.on(ConfigStep{where, ConfigStep::Kind::kWritten, file(1), file(0)});
+    checker.on(ConfigStep{where, ConfigStep::Kind::kWritten, file(2), file(1)});
+    checker.on(ConfigStep{where, ConfigStep::Kind::kWritten, file(3), file(0)});
+    for (std::uint32_t node = 0; node < 3; ++node) {
+        checker.on(ConfigLoaded{.where = {Instant{1s}, node, 1}, .config = file(confirmed)});
+        checker.on(QuorumInput{{Instant{1s}, node, 1}, Kind::kConfirmed, 2});
+    }
+    checker.on(ConfigStep{where, ConfigStep::Kind::kOverruled, file(in_tree)});
+    for (int command = 0; command < commands; ++command) {
+        checker.on(QuorumInput{where, Kind::kRemedy, 1});
+    }
+    return findings.first().value_or(Violation{}).property;
+}
+
+TEST(ConfigCheckerWithFiles, OnlyAnUnconfirmedRivalInTheTreeExcusesOneCommand) {
+    EXPECT_EQ(verdict_on_overruling(3, 1, 1), "");
+    EXPECT_EQ(verdict_on_overruling(3, 2, 1), "");
+    EXPECT_EQ(verdict_on_overruling(3, 2, 2), "K3");
+    EXPECT_EQ(verdict_on_overruling(3, 0, 1), "K3");
+    EXPECT_EQ(verdict_on_overruling(1, 2, 1), "K3");
+}
+
+TEST(ConfigFilesProfile, NeverWaitsForAVoteThatNoNodeHas) {
+    int too_high = 0;
+    for (std::uint64_t seed = 1; seed <= 3000; ++seed) {
+        Options options = draw_options(seed, 4, 60s, "config-files", Layer::kStack);
+        draw_untidy_options(options);
+        if (options.quorum.expected_votes > first_config(options).total()) {
+            too_high += options.two_node ? 1 : 0;
+            EXPECT_FALSE(waits_for_all(options)) << seed;
+        }
+    }
+    EXPECT_GT(too_high, 0);
 }
 
 TEST_F(ConfigChecker, ADifferenceNeedsACommandThatEndsIt) {
