@@ -269,10 +269,11 @@ void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config
     }
     for (const NodeId member : writer.stack()->ring_services().members) {
         SimNode& host = node(totem::raw(member) - 1);
+        ConfigHost& disk = *host.config_host();
         if (host.alive() && host.configuration() && writer.configuration() &&
             host.configuration()->ring == writer.configuration()->ring &&
-            host.config_host()->store(text)) {
-            host.config_host()->request(now, HostCommand::kReload);
+            (route == Route::kToHosts ? disk.store_committed(text) : disk.store(text))) {
+            disk.request(now, HostCommand::kReload);
         }
     }
 }
@@ -308,10 +309,14 @@ bool ConfigEditor::start_removal(Instant now, Edit& edit, std::uint32_t on) {
     if ((from.listed & mask_of(on)) == 0 || (from.asleep != 0 && seen.device_voting)) {
         return true;
     }
-    change::Request request{.from = layout_of(world_.options, from),
+    const change::Layout layout = layout_of(world_.options, to);
+    const ClusterConfig in_use =
+        config_in(node(on).config_host()->core()->setup().text, world_.options);
+    const bool stranded = from.device_removed && is_stranded(layout, from.version, seen);
+    change::Request request{.from = layout_of(world_.options, stranded ? in_use : from),
                             .version = from.version,
-                            .to = layout_of(world_.options, to),
-                            .written = from.device_removed};
+                            .to = layout,
+                            .written = from.device_removed && !stranded};
     const change::DeviceRemoval plan = plan_device_removal(request, seen);
     const NodeMask missing = from.listed & ~node(on).configuration()->members;
     const NodeMask off = plan.needs_others_off ? missing : 0;
@@ -321,20 +326,23 @@ bool ConfigEditor::start_removal(Instant now, Edit& edit, std::uint32_t on) {
     if (off != 0) {
         request.off = change::without(request.to.ids(), seen.online(request.to.ids()));
     }
+    const std::uint32_t latest = stranded ? in_use.version : from.version;
     const bool survives =
-        off != 0 && (off & running()) == 0 && !request.written && !has_any_host(from.version + 1);
-    const std::uint32_t survived = survives ? from.version : 0;
+        off != 0 && (off & running()) == 0 && !request.written && !has_any_host(latest + 1);
     if (plan.starts_on_hosts) {
         write(now, on, to, Route::kToHosts);
         edit.played = true;
-        from = to;
-        request.from = request.to;
-        request.version = to.version;
+    }
+    if (!request.written) {
+        from = plan.starts_on_hosts ? to : in_use;
+        request.from = layout_of(world_.options, from);
+        request.version = from.version;
     }
     run_.emplace(Run{change::Change(std::move(request)), on, node(on).life(), from, to});
     run_->off = off;
     run_->awaits_hosts = plan.starts_on_hosts;
-    run_->survived = survived;
+    run_->stops_device = plan.stops_device_first;
+    run_->survived = survives ? latest : 0;
     return false;
 }
 
@@ -419,6 +427,10 @@ bool ConfigEditor::proceed(Instant now, Edit& edit, Run& run) {
     }
     const change::Action action = run.change.next(seen);
     judge(now, run, action);
+    if (std::holds_alternative<change::Write>(action) && std::exchange(run.stops_device, false)) {
+        stopped_devices_ |= mask_of_ids(on.stack()->ring_services().members);
+        return false;
+    }
     if (std::holds_alternative<change::Write>(action)) {
         write(now, run.on, run.target);
         run.writing = edit.played = true;
@@ -431,6 +443,8 @@ bool ConfigEditor::proceed(Instant now, Edit& edit, Run& run) {
     } else if (std::holds_alternative<change::Done>(action)) {
         if (edit.fault.is<fault::AddNode>()) {
             switch_on(now, edit.node, on.config_host()->core()->setup().text);
+        } else if (edit.fault.is<fault::SetDevice>() && !drops_device(edit.fault)) {
+            stopped_devices_ = 0;
         } else if (run.survived != 0 && (run.off & running()) == 0) {
             world_.recorder.publish(QuorumInput{
                 {now, run.on, run.life}, QuorumInput::Kind::kDeviceRemoved, run.survived});

@@ -51,6 +51,8 @@ class ConfigEditor {
                Route route = Route::kUsual);
     // Nodes that are in no cluster.
     [[nodiscard]] NodeMask outside() const noexcept { return outside_; }
+    // Nodes whose device daemon stays off until the device is set up again.
+    [[nodiscard]] NodeMask stopped_devices() const noexcept { return stopped_devices_; }
 
   private:
     struct Edit {
@@ -70,6 +72,7 @@ class ConfigEditor {
         // Of a removal of the device:
         NodeMask off = 0;            // by the administrator's word
         bool awaits_hosts = false;   // they have yet to load their new files
+        bool stops_device = false;   // the members have yet to end their device daemons
         std::uint32_t survived = 0;  // the latest version, if all missing nodes are really off
     };
 
@@ -96,6 +99,7 @@ class ConfigEditor {
     Surroundings world_;
     const SimNodes* nodes_;
     NodeMask outside_;
+    NodeMask stopped_devices_ = 0;
     std::deque<Edit> edits_;
     std::optional<Run> run_;  // of the first edit
     std::uint32_t written_ = 0;

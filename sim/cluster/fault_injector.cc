@@ -314,7 +314,7 @@ Schedule FaultInjector::sprung(Instant now) {
 
 void FaultInjector::on_tick(const Event& event) {
     if (event.kind == EventKind::kDevice) {
-        device_.on_tick(event.at);
+        device_.on_tick(event.at, editor_.stopped_devices());
     } else if (event.kind == EventKind::kEditor) {
         editor_.on_tick(event.at);
         sleepers_.on_tick(event.at);

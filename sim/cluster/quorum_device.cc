@@ -60,16 +60,16 @@ const Kind* QuorumDevice::find(std::uint32_t node) const {
     return found == faults_.end() ? nullptr : std::get_if<Kind>(&found->kind);
 }
 
-void QuorumDevice::on_tick(Instant now) {
+void QuorumDevice::on_tick(Instant now, NodeMask stopped) {
     for (std::uint32_t index = 0; index < clients_.size(); ++index) {
         if ((*nodes_)[index]->alive()) {
-            run_client(now, index);
+            run_client(now, index, (stopped & mask_of(index)) != 0);
         }
     }
     world_.queue.push({.at = now + kDeviceTick, .kind = EventKind::kDevice});
 }
 
-void QuorumDevice::run_client(Instant now, std::uint32_t index) {
+void QuorumDevice::run_client(Instant now, std::uint32_t index, bool stopped) {
     SimNode& node = *(*nodes_)[index];
     Client& client = clients_[index];
     if (client.life != node.life()) {
@@ -86,7 +86,7 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index) {
     if (node.paused() || find<fault::DeviceCrash>(index) != nullptr || !daemon.stack().ready()) {
         return;
     }
-    if (daemon.config().device_removed) {
+    if (stopped || daemon.config().device_removed) {
         stop_client(now, index);
         return;
     }

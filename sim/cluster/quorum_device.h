@@ -24,7 +24,8 @@ class QuorumDevice {
     void begin(const Fault& fault) { faults_.push_back(fault); }
     void end(const Fault& fault);
     void heal() { faults_.clear(); }
-    void on_tick(Instant now);
+    // The clients of `stopped` do not run.
+    void on_tick(Instant now, NodeMask stopped);
 
   private:
     struct Client {
@@ -41,7 +42,7 @@ class QuorumDevice {
     // The fault of this kind that the node suffers now, or null.
     template <typename Kind>
     [[nodiscard]] const Kind* find(std::uint32_t node) const;
-    void run_client(Instant now, std::uint32_t index);
+    void run_client(Instant now, std::uint32_t index, bool stopped);
     void poll_late(Instant now, std::uint32_t index);
     void stop_client(Instant now, std::uint32_t index);
     void ask_arbiter(Instant now, std::uint32_t index);

@@ -47,12 +47,17 @@ bool ConfigHost::store(const std::string& text) {
     return true;
 }
 
+bool ConfigHost::store_committed(const std::string& text) {
+    const bool stored = store(text);
+    committed_ = stored ? text : committed_;
+    return stored;
+}
+
 bool ConfigHost::store_from_tree(Instant now, const std::string& text, bool committed) {
     const ClusterConfig before = config_in(on_disk_, world_.options);
-    if (!store(text)) {
+    if (!(committed ? store_committed(text) : store(text))) {
         return false;
     }
-    committed_ = committed ? text : committed_;
     world_.recorder.tell_checkers(ConfigStep{.where = {now, node_, life_},
                                              .kind = ConfigStep::Kind::kInstalled,
                                              .file = config_in(text, world_.options),

@@ -34,7 +34,8 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
     [[nodiscard]] const std::string& on_disk() const noexcept { return on_disk_; }
     // False if the disk is full, or if totemd could not start with the file.
     [[nodiscard]] bool store(const std::string& text);
-    // The same by cfsd. For `committed`, see rejoin::Setup.
+    // The same by `pvecm qdevice remove`, and by cfsd. For `committed`, see rejoin::Setup.
+    [[nodiscard]] bool store_committed(const std::string& text);
     [[nodiscard]] bool store_from_tree(Instant now, const std::string& text, bool committed);
     // What a power cut leaves.
     [[nodiscard]] const std::string& synced() const noexcept { return synced_; }

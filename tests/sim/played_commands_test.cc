@@ -7,6 +7,7 @@
 
 #include "sim/scenario/run_summary.h"
 #include "sim/scenario/scenario.h"
+#include "sim/trace/config_record.h"
 #include "tests/sim/scratch_file.h"
 
 namespace sim::played_commands_test {
@@ -21,9 +22,18 @@ class Removals : public Checker {
     using Checker::on;
     void on(const QuorumInput& event) override {
         finished += event.kind == QuorumInput::Kind::kDeviceRemoved ? 1 : 0;
+        if (event.kind == QuorumInput::Kind::kDeviceVote) {
+            const NodeMask node = mask_of(event.where.node);
+            voting = event.value != 0 ? voting | node : voting & ~node;
+        }
+    }
+    void on(const ConfigStep& event) override {
+        voting_at_write |= event.kind == ConfigStep::Kind::kWritten ? voting : 0;
     }
 
     int finished = 0;
+    NodeMask voting = 0;  // their devices
+    NodeMask voting_at_write = 0;
 };
 
 class PlayedCommands : public ::testing::Test {
@@ -41,6 +51,7 @@ class PlayedCommands : public ::testing::Test {
         const auto& seen = world.recorder().add_checker<Removals>();
         EXPECT_EQ(world.run().violation.value_or(Violation{}).evidence, "");
         removals = seen.finished;
+        voting_at_write = seen.voting_at_write;
     }
     void remove_device_beside(Schedule troubles) {
         troubles.push_back({15s, 20s, fault::SetDevice{0b01, fault::SetDevice::Device::kAbsent}});
@@ -50,6 +61,7 @@ class PlayedCommands : public ::testing::Test {
 
     Played played;
     int removals = 0;
+    NodeMask voting_at_write = 0;
 };
 
 TEST_F(PlayedCommands, ASurvivorRemovesTheDeviceWithOrWithoutItsVote) {
@@ -65,6 +77,15 @@ TEST_F(PlayedCommands, TheDeviceStaysWhileTheOtherNodeIsOnlyCutOff) {
     remove_device_beside({{5s, 32s, fault::Cut{{0b01, 0b10}, true}}});
     EXPECT_EQ(played.faults["set-device"].count, 0U);
     EXPECT_EQ(played.faults["set-device"].refused, 1U);
+}
+
+TEST_F(PlayedCommands, OnlyADeviceWithSeveralVotesIsStoppedBeforeItsRemoval) {
+    remove_device_beside({});
+    EXPECT_EQ(voting_at_write, 0b11U);
+    play("nodes = 3\nlink_layer = [1, 2, 3]\nprofile = 'config-files'\n[quorum]\ndevice_votes = 2",
+         {{15s, 20s, fault::SetDevice{0b001, fault::SetDevice::Device::kAbsent}}});
+    EXPECT_EQ(played.faults["set-device"].count, 1U);
+    EXPECT_EQ(voting_at_write, 0U);
 }
 
 TEST_F(PlayedCommands, ALinkMovesOnlyWhileAllNodesAreOnline) {
