@@ -356,6 +356,12 @@ struct ReachedNodes {
     std::string offline;  // their names
 };
 
+std::string stop_device_and_run(NodeSessions& sessions, StagedChange& change) {
+    std::string error = on_others_first(sessions, {{"step", "remove"}});
+    error = error.empty() ? change.run().value_or("") : error;
+    return error.empty() ? error : error + "\nKeep all nodes running until the QDevice is removed";
+}
+
 // Unless they are stopped first, the daemons vote until no node counts on them.
 std::string unlist_device(Context& context, const Values& values, ReachedNodes& nodes,
                           ConfigChange& draft, StagedChange& change) {
@@ -395,10 +401,10 @@ std::string unlist_device(Context& context, const Values& values, ReachedNodes& 
     }
     const bool on_hosts = options.base && layout_of(context, *options.base).device_votes == 0;
     error = change.plan(draft, std::move(options)).value_or("");
-    if (error.empty() && removal.stops_device_first) {
-        error = on_others_first(nodes.online, {{"step", "remove"}});
+    if (error.empty()) {
+        error = removal.stops_device_first ? stop_device_and_run(nodes.online, change)
+                                           : change.run().value_or("");
     }
-    error = error.empty() ? change.run().value_or("") : error;
     return error.empty() || (on_hosts && cfsd_took_hosts_file(context)) ? std::string{} : error;
 }
 
