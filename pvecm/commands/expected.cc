@@ -39,7 +39,8 @@ bool was_taken_over(Context& context, const View& view) {
         const auto* stale = event.as<health::StaleConfig>();
         return stale != nullptr && stale->peer == view.self &&
                (stale->mismatch == health::Mismatch::kTakeover ||
-                stale->hint == health::ConfigHint::kReplace);
+                (stale->mismatch == health::Mismatch::kRival &&
+                 stale->hint == health::ConfigHint::kReplace));
     });
 }
 

@@ -8,10 +8,10 @@ import time
 import unittest
 
 import changes
-import harness
 import sides_lab
 from harness import long_only, wait_for
-from machines import CONF
+from health_lab import PRINTED, SYSTEMCTL
+from machines import CONF, TOOLS
 
 WORK = "mkdir /etc/pve/work; for i in $(seq 30); do echo $i >/etc/pve/work/$i; done"
 # Runs $1, and ends it and the daemons just after the file $0 has lost its device.
@@ -209,6 +209,7 @@ class CutOffNodeOfTwo(DeviceTest):
         """That node also loses quorum once, for less time than HA tolerates."""
         check_writes = self.remove_device_behind_a_cut()
         self.lab.pvecm(self.last, "delnode", "node1")
+        self.lab.shell(self.last, "for i in $(seq 200); do echo $i >/etc/pve/busy; done")
         self.lab.shell(self.arbiter, "pkill -x corosync-qnetd")
         self.lab.wait_members([1], 60, quorate=False)
         changes.start_arbiter(self.lab, self.arbiter)
@@ -220,7 +221,16 @@ class CutOffNodeOfTwo(DeviceTest):
         self.assertNotRegex(self.events(1).removeprefix(told), "quorate no|gone")
         self.assertNotIn("was removed from the cluster", self.lab.log(1))
         self.assert_work_is_kept([1])
-        harness.wait_text("pvecm explain", lambda: self.explained(1) + self.explained(self.last), "run on node", 60)
+        advice = wait_for("the advice", lambda: PRINTED.search(self.lab.attempt(1, "pvecm", "explain")[1]), 60)
+        self.assertEqual(advice["host"], "node%d" % self.last)
+        self.lab.write(self.last, TOOLS + "/systemctl", SYSTEMCTL, "755")
+        self.lab.shell(self.last, advice["command"])
+        self.boot(*self.rest[1:])
+        self.assert_one_cluster(self.nodes)
+        check_writes()
+        self.assert_work_is_kept(self.nodes)
+        self.assertIn("node1", self.lab.run(1, "cat", CONF))
+        self.lab.shell(self.last, "test -s /var/lib/pve-cluster/old-*/cfs.db")
 
 
 class CutOffNodeOfThree(CutOffNodeOfTwo):

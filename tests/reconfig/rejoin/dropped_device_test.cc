@@ -207,6 +207,7 @@ TEST_F(DroppedDevice, TheWorkingNodeAcceptsNoRemovalEvenAfterARestart) {
     heal();
     EXPECT_EQ(problem(2).kind, Kind::kRival);
     EXPECT_EQ(problem(2).remedy.from, NodeId{2});
+    EXPECT_TRUE(problem(2).remedy.drops_files);
     EXPECT_FALSE(gives_up_quorum(2));
     stale_node_gets_the_vote();
     EXPECT_FALSE(gives_up_quorum(2));
