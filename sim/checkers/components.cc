@@ -32,6 +32,8 @@ void Components::on(const Started& event) {
     unmet_ |= mask_of(event.where.node);
     nodes_[event.where.node] = {};
     changed_at_ = event.where.at;
+    // However quick, a restart is no stall: the node has forgotten its ring and its grants.
+    since_ = since_ == Since::kSplit ? Since::kAnything : since_;
 }
 
 void Components::on(const Failed& event) {
