@@ -97,13 +97,15 @@ bool Lease::quorate_alone() const {
     return alone.quorate() || ballot_->options().votes >= majority(ballot_->all_votes());
 }
 
-// Some of `nodes` may only be joining. One that has never been a member is taken to have one vote.
+// Some of `nodes` may only be joining. One that has never been a member has the votes of the list.
 totem::link::SideQuorum Lease::quorum_of(std::span<const totem::NodeId> nodes) const {
     using totem::link::SideQuorum;
+    const auto& by_list = ballot_->options().listed_votes;
     Votes votes = 0;
     for (const totem::NodeId node : nodes) {
         const auto voter = ballot_->voters().find(node);
-        const Votes own = voter != ballot_->voters().end() ? voter->second.votes : 1;
+        const Votes listed = by_list.contains(node) ? by_list.at(node) : 1;
+        const Votes own = voter != ballot_->voters().end() ? voter->second.votes : listed;
         votes += ballot_->listed(node) ? own : 0;
     }
     const Votes needed =
