@@ -409,11 +409,11 @@ bool ConfigEditor::proceed(Instant now, Edit& edit, Run& run) {
     if (on.paused() || (on.files() != nullptr && on.files()->config()->writing())) {
         return false;
     }
+    if (run.writing && on.files() != nullptr &&
+        cfs::config_version_of(shared_text(run.on)) != run.target.version) {
+        return true;  // the write has failed
+    }
     if (std::exchange(run.writing, false)) {
-        if (on.files() != nullptr &&
-            cfs::config_version_of(shared_text(run.on)) != run.target.version) {
-            return true;  // the write has failed
-        }
         run.change.written(run.target.version);
     }
     const change::Observation seen = observe(run.on);
