@@ -32,8 +32,8 @@ fault::Paths lines_of(const Fault& fault, NodeMask all) {
 
 }  // namespace
 
-SoundMajorities::SoundMajorities(const ClusterConfig& file, std::uint32_t networks)
-    : file_(file), networks_((NetworkMask{1} << networks) - 1) {
+SoundMajorities::SoundMajorities(ClusterConfig file, std::uint32_t networks)
+    : file_(std::move(file)), networks_((NetworkMask{1} << networks) - 1) {
     reset();
 }
 

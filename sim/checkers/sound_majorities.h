@@ -12,7 +12,7 @@ namespace sim {
 
 class SoundMajorities {
   public:
-    SoundMajorities(const ClusterConfig& file, std::uint32_t networks);
+    SoundMajorities(ClusterConfig file, std::uint32_t networks);
 
     // It hits a line, or else its nodes. Contact lasts until every network has had a fault.
     void add(const Fault& fault);

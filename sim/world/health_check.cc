@@ -115,6 +115,7 @@ std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& 
     }
     const bool device_votes =
         std::ranges::count(facts.nodes, health::Device::kVotes, &health::NodeFacts::device) != 0;
+    const std::uint32_t of_device = device_votes ? config.device_votes : 0;
     // A cfsd that has died counts until its leave is delivered.
     NodeMask working = 0;
     for (const NodeId id : facts.members()) {
@@ -127,8 +128,7 @@ std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& 
         const NodeMask rest = working & ~mask_of_ids({&id, 1});
         const bool tie = config.device_votes == 0 &&
                          (facts.votes.two_node || (rest & mask_of(host.stack()->tie_break())) != 0);
-        const std::uint32_t votes =
-            config.votes_of(rest) + (device_votes ? config.device_votes : 0);
+        const std::uint32_t votes = config.votes_of(rest) + of_device;
         if (2 * votes + (tie ? 1 : 0) <= config.total() &&
             outlook_without(facts, id).result == health::Outlook::Result::kSafe) {
             return id;
