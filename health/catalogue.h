@@ -55,7 +55,7 @@ struct Problem {
     std::string_view condition{};  // of the remedy, if that is not always right
     std::string_view command{};    // the end of the remedy, on each node that the finding names
     std::string_view otherwise{};  // the condition of a second choice, which follows the remedy
-    std::string_view when{};       // for docs/internals/findings.md
+    std::string_view when{};       // for docs/reference/findings.md
 
     [[nodiscard]] bool is(unsigned trait) const { return (traits & trait) != 0; }
 };

@@ -1,7 +1,7 @@
 // Finds the cause of each recorded membership change.
 //
 // A node's own account outranks what the others saw of it, so an explanation can become more exact
-// when that node is back. docs/internals/findings.md lists the rules.
+// when that node is back. docs/reference/findings.md lists the rules.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Event: one observation of one node, of any kind, and its encoding as a line of text.
 //
 // The same lines are stored in the records file, sent to other members and read by pvecm.
-// docs/internals/wire-format.md describes the format.
+// docs/reference/wire-format.md describes the format.
 #pragma once
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 //
 // A node that was paused, cut off or reset knows what the others could not see, and tells them when
 // it is back. corosync and older versions of totemd drop messages of this service. Nothing in the
-// protocol depends on them. docs/internals/wire-format.md has the format.
+// protocol depends on them. docs/reference/wire-format.md has the format.
 #pragma once
 
 #include <chrono>

@@ -1,8 +1,8 @@
 # The simulator, in the four layers of README.md. It links only cores and the seal, which needs libsodium but no
 # socket, and reads scenario files with toml++.
 
-# A violation names its property in the words of docs/internals/properties.md: the first three columns, without markup.
-set(properties_page ../docs/internals/properties.md)
+# A violation names its property in the words of docs/reference/properties.md: the first three columns, without markup.
+set(properties_page ../docs/reference/properties.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${properties_page})
 file(READ ${properties_page} page)
 string(REPLACE ";" "," page "${page}")

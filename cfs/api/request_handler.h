@@ -1,4 +1,4 @@
-// RequestHandler: answers the requests of the pve2 service. internals/pve2.md lists their bytes.
+// RequestHandler: answers the requests of the pve2 service. reference/pve2.md lists their bytes.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 // The messages with which nodes outside a common ring compare and transfer corosync.conf.
 //
-// Each is one datagram. docs/internals/wire-format.md has the bytes.
+// Each is one datagram. docs/reference/wire-format.md has the bytes.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Q17: once a quorate ring has synchronised without a node, that node is not quorate in an older
 // ring while its totemd runs, and its cfsd does not show files as writable while totemd is paused.
 //
-// It assumes nothing about the network. docs/internals/properties.md lists the exceptions.
+// It assumes nothing about the network. docs/reference/properties.md lists the exceptions.
 #pragma once
 
 #include <array>

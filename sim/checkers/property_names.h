@@ -1,4 +1,4 @@
-// The properties in words. The build takes them from the tables of docs/internals/properties.md.
+// The properties in words. The build takes them from the tables of docs/reference/properties.md.
 #pragma once
 
 #include <optional>

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kDeviceTick{40};
 
-// A request of libvotequorum that names the device (docs/internals/ipc.md).
+// A request of libvotequorum that names the device (docs/reference/ipc.md).
 totem::client::Bytes device_request(std::uint32_t id, std::uint32_t size) {
     constexpr std::string_view kDeviceName = "Qdevice";
     totem::client::Bytes bytes(size);

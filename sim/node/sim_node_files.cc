@@ -146,7 +146,7 @@ bool SimNode::set_own_votes(Instant now, std::uint32_t votes) {
         !stack_machine_->votes().ballot().may_set_votes(id_of(index_), votes)) {
         return false;
     }
-    client::Bytes request(24);  // see docs/internals/ipc.md
+    client::Bytes request(24);  // see docs/reference/ipc.md
     client::set_field(request, 0, 2U);
     client::set_field(request, 8, 24U);
     client::set_field(request, 16, votes);

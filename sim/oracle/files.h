@@ -15,7 +15,7 @@
 namespace sim::oracle {
 
 struct Breach {
-    const char* property = "";  // an id of docs/internals/properties.md
+    const char* property = "";  // an id of docs/reference/properties.md
     std::string evidence;
 };
 using Verdict = std::optional<Breach>;  // absent: the promises hold

@@ -1,4 +1,4 @@
-// The first table of docs/internals/properties.md, which the build copies.
+// The first table of docs/reference/properties.md, which the build copies.
 #pragma once
 
 #include <string_view>

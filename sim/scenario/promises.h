@@ -1,4 +1,4 @@
-// Quorate's promises in the plain words of docs/internals/properties.md, and which runs check each.
+// Quorate's promises in the plain words of docs/reference/properties.md, and which runs check each.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // The programs that use the files of one node: a random walk over few names, so that callers of
-// all nodes meet at the same files (W6 to W8 in docs/internals/properties.md).
+// all nodes meet at the same files (W6 to W8 in docs/reference/properties.md).
 //
 // They act as programs on the mount do. A caller opens a path, keeps some descriptors through all
 // faults, and waits for the reply to each call. No two writes of a run have the same bytes.

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Reads the rows of health/catalogue. Run it to rewrite their list in docs/internals/findings.md."""
+"""Reads the rows of health/catalogue. Run it to rewrite their list in docs/reference/findings.md."""
 
 import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE = ROOT / "docs/internals/findings.md"
+PAGE = ROOT / "docs/reference/findings.md"
 START = "<!-- tests/docs/catalogue.py writes the rest of this page. -->\n"
 ROW = re.compile(r'^(PROBLEM|VARIANT)\((k\w+), "([\w-]+)", k(\w+),(.*?)\)$(?!\n )', re.M | re.S)
 FIELDS = {"%n": "NODE", "%N": "NODE", "%o": "OTHERS", "%e": "OTHERS", "%d": "...", "%t": "pvecm"}

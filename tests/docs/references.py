@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 GLOSSARY = "docs/internals/glossary.md"
-PROPERTIES = "docs/internals/properties.md"
+PROPERTIES = "docs/reference/properties.md"
 MAN_PAGES = "packaging/man/"
 # Test inputs, and this test with its planted faults.
 NOT_SEARCHED = ("tests/data/", "tests/docs/")
@@ -134,7 +134,7 @@ class Repository:
 
     def check_mention(self, page: str, name: str, anchor: str) -> Iterator[str]:
         """A page that is named without a link may be beside this one, in docs/ or its folders, or at the top."""
-        for folder in (posixpath.dirname(page), "docs", "docs/admin", "docs/internals", ""):
+        for folder in (posixpath.dirname(page), "docs", "docs/admin", "docs/internals", "docs/reference", ""):
             path = posixpath.normpath(posixpath.join(folder, name))
             if path in self.files:
                 if anchor and anchor[1:] not in anchors(self.read(path)):

@@ -15,7 +15,7 @@ GOOD = {
                  "[web](https://example.org/elsewhere.md#nothing), docs/guide.md, ./check, /etc/totem/other.\n",
     "check": "cat $here/docs/guide.md ../README.md\n",
     "docs/internals/glossary.md": "<!-- outside pages -->\n| `wire.md` 5 | [guide](../guide.md) |\n<!-- end -->\n",
-    "docs/internals/properties.md": "| id | name | property |\n| E4 | atomicity | Same set. |\n"
+    "docs/reference/properties.md": "| id | name | property |\n| E4 | atomicity | Same set. |\n"
                                     "| E2.1 | self | Included. |\n| E3b | sent | Sent. |\n",
     "docs/guide.md": "# First steps, with `ring.conf`\n\nE4, E2.1 and E3b. See properties.md, `totem/core/node.h`,\n"
                      "`totem/core/node`, `totem/core/{node,codec}.h`, `node.h`, `core/co*.h`, read/write, -O2.\n"
@@ -36,11 +36,11 @@ PLANTED = [
     ("README.md", "[x](docs/guide.md#not-a-heading)", "no such heading: docs/guide.md#not-a-heading"),
     ("README.md", "[gone.md](docs/guide.md)", "no such page: gone.md"),
     ("README.md", "Run `./gone`.", "no such path: gone"),
-    ("README.md", "As E9 says.", "property E9 is not defined in docs/internals/properties.md"),
+    ("README.md", "As E9 says.", "property E9 is not defined in docs/reference/properties.md"),
     ("docs/guide.md", "[x](#twice-2)", "no such heading: #twice-2"),
     ("docs/guide.md", "See gone.md.", "no such page: gone.md"),
     ("docs/guide.md", "See `docs/gone.md`.", "no such page: docs/gone.md"),
-    ("docs/guide.md", "See internals/properties.md#gone.", "no such heading: internals/properties.md#gone"),
+    ("docs/guide.md", "See reference/properties.md#gone.", "no such heading: reference/properties.md#gone"),
     ("docs/guide.md", "See wire.md 5.", "no such page: wire.md"),
     ("docs/guide.md", "In `totem/daemon`.", "no such path: totem/daemon"),
     ("docs/guide.md", "In totem/core/gone.h.", "no such path: totem/core/gone.h"),
@@ -48,14 +48,14 @@ PLANTED = [
     ("docs/guide.md", "In `totem/core/{node,gone}.h`.", "no such path: totem/core/gone.h"),
     ("docs/guide.md", "In `gone/node.h`.", "no such file: gone/node.h"),
     ("docs/guide.md", "In `ode.h`.", "no such file: ode.h"),
-    ("docs/guide.md", "It holds (E2.2).", "property E2.2 is not defined in docs/internals/properties.md"),
-    ("docs/guide.md", "It holds (E4b).", "property E4b is not defined in docs/internals/properties.md"),
-    ("docs/guide.md", "Row D2.", "property D2 is not defined in docs/internals/properties.md"),
+    ("docs/guide.md", "It holds (E2.2).", "property E2.2 is not defined in docs/reference/properties.md"),
+    ("docs/guide.md", "It holds (E4b).", "property E4b is not defined in docs/reference/properties.md"),
+    ("docs/guide.md", "Row D2.", "property D2 is not defined in docs/reference/properties.md"),
     ("docs/internals/glossary.md", "See `wire.md`.", "no such page: wire.md"),
-    ("docs/internals/properties.md", "| E5 | | |", "property E5 is not defined in docs/internals/properties.md"),
+    ("docs/reference/properties.md", "| E5 | | |", "property E5 is not defined in docs/reference/properties.md"),
     ("packaging/man/totemd.8", "See \\fIgone.md\\fR.", "no such page: gone.md"),
     ("totem/core/node.h", "// See docs/gone.md.", "no such page: docs/gone.md"),
-    ("totem/core/node.h", "// Checks E7.1.", "property E7.1 is not defined in docs/internals/properties.md"),
+    ("totem/core/node.h", "// Checks E7.1.", "property E7.1 is not defined in docs/reference/properties.md"),
 ]
 
 

@@ -175,7 +175,7 @@ class OnCorosync(Steps, booted_machines.BootedTest):
 @harness.long_only
 class OnTotemd(Steps, booted_machines.BootedTest):
     package = "quorate-totemd"
-    health = r"( +up since [^\n]*\n)?"  # see "Differences of the tools" in docs/internals/ipc.md
+    health = r"( +up since [^\n]*\n)?"  # see "Differences of the tools" in docs/reference/ipc.md
 
     def test_the_life_of_a_cluster(self):
         super().test_the_life_of_a_cluster()

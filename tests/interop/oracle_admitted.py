@@ -6,7 +6,7 @@ import re
 from typing import Callable, NamedTuple
 
 MANUAL, FILES = "admin/migration.md", "internals/files.md"
-PVE2, CMAP = "internals/pve2.md", "internals/ipc.md"
+PVE2, CMAP = "reference/pve2.md", "reference/ipc.md"
 
 
 class Entry(NamedTuple):

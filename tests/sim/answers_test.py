@@ -60,7 +60,7 @@ class RandomFaults(SimulatorTest):
                 self.assertRegex(self.text(command + option), r"(?m)^L1 \(a ring forms\): checked \d+ of \d+ times")
 
     def test_each_promise_is_checked_or_names_a_profile_that_checks_it(self):
-        with open(os.path.join(SOURCE, "docs/internals/properties.md")) as file:
+        with open(os.path.join(SOURCE, "docs/reference/properties.md")) as file:
             table = file.read().split("## What Quorate promises")[1].split("\n## ")[0].replace("`", "")
         promises = [re.sub(r"\[(.*?)]\(.*?\)", r"\1", row) for row in re.findall(r"(?m)^\| (.*?) \|", table)[2:]]
         checked, left = self.promises("--faults calm --seconds 10 --layer ring")

@@ -1,4 +1,4 @@
-// docs/internals/quorum-tables.md: what each set of votequorum's options promises
+// docs/reference/quorum-tables.md: what each set of votequorum's options promises
 // (properties.md Q15).
 //
 // The page is made here, from the daemon's own reading of a file with those options and from every
@@ -25,7 +25,7 @@ namespace {
 using votequorum_test::explore;
 using votequorum_test::Found;
 
-constexpr const char* kPage = "docs/internals/quorum-tables.md";
+constexpr const char* kPage = "docs/reference/quorum-tables.md";
 constexpr std::uint32_t kNodesMin = 2;
 constexpr std::uint32_t kNodesMax = 6;
 

@@ -1,5 +1,5 @@
 // VouchedClients: the members of process groups that have asked totemd to vouch for deliveries, and
-// to keep the token for their answers. See docs/internals/ipc.md, "Vouching".
+// to keep the token for their answers. See docs/reference/ipc.md, "Vouching".
 #pragma once
 
 #include <cstdint>

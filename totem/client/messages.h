@@ -195,7 +195,7 @@ struct RingMembership {
     RingId ring;
     std::vector<NodeId> members;
 };
-// See docs/internals/ipc.md, "Vouching".
+// See docs/reference/ipc.md, "Vouching".
 struct OrderNews {
     enum class Kind : std::uint32_t { kVouching = 1, kNotVouching, kFrameDropped, kTokenWaits };
     Kind kind{};

@@ -1,5 +1,5 @@
 // TokenRequests: what a member of a group tells totemd about when the token should wait for it.
-// See docs/internals/ipc.md, "Vouching".
+// See docs/reference/ipc.md, "Vouching".
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // The process groups through which cfsd and totemd keep a pmxcfs from writing beside cfsd.
 //
-// Source: docs/internals/ipc.md, "Denying pmxcfs quorum".
+// Source: docs/reference/ipc.md, "Denying pmxcfs quorum".
 #pragma once
 
 #include <string_view>

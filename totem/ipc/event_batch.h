@@ -1,7 +1,7 @@
 // Several events of cpg as one, so that a rotation's messages cost a client one wakeup. A client
 // asks for it with a flag of its join, which corosync and older releases ignore.
 //
-// A batch is a header, then whole events without padding. See docs/internals/ipc.md.
+// A batch is a header, then whole events without padding. See docs/reference/ipc.md.
 #pragma once
 
 #include <array>

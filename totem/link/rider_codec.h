@@ -1,4 +1,4 @@
-// Multicast frames behind a regular token, as bytes. internals/wire-format.md has the layout.
+// Multicast frames behind a regular token, as bytes. reference/wire-format.md has the layout.
 //
 // Most of a small message is padding of corosync's structures, so its zero bytes are left out. No
 // frame is encoded by another, so its length tells nothing about a neighbour's content.

@@ -1,4 +1,4 @@
-// The output of `pvecm metrics`, in the Prometheus text format. docs/internals/metrics.md has the
+// The output of `pvecm metrics`, in the Prometheus text format. docs/reference/metrics.md has the
 // metrics.
 #pragma once
 

@@ -1,5 +1,5 @@
 // PathStatistics: the stats.path.nodeN.linkM.* keys, which show the health of each path.
-// docs/internals/json.md lists them; totemctl reads them.
+// docs/reference/json.md lists them; totemctl reads them.
 #pragma once
 
 #include <chrono>

@@ -1,7 +1,7 @@
 // PmxcfsDenial: tells a pmxcfs on this node that it has no quorum while cfsd serves the cluster.
 // The node still votes, and its other clients see the true quorum.
 //
-// Source: docs/internals/ipc.md, "Denying pmxcfs quorum".
+// Source: docs/reference/ipc.md, "Denying pmxcfs quorum".
 #pragma once
 
 #include <chrono>

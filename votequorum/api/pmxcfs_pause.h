@@ -3,7 +3,7 @@
 // pmxcfs fails a write at once without quorum, but waits for as long as its own message takes to
 // come back. The write succeeds if pmxcfs has quorum at that moment.
 //
-// Source: docs/internals/ipc.md, "pmxcfs and the lease".
+// Source: docs/reference/ipc.md, "pmxcfs and the lease".
 #pragma once
 
 #include <chrono>

@@ -3,7 +3,7 @@
 // Its membership of a process group makes every totemd deny its pmxcfs. A ring daemon that does not
 // confirm that is told to stop. The host keeps the contract of totem/client/group_client.h.
 //
-// Source: docs/internals/ipc.md, "Denying pmxcfs quorum".
+// Source: docs/reference/ipc.md, "Denying pmxcfs quorum".
 #pragma once
 
 #include <chrono>

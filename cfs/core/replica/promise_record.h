@@ -1,6 +1,6 @@
 // What a replica stores beside the number of its promise (Promise::record), and its encoding.
 //
-// Source: docs/internals/replication-formats.md.
+// Source: docs/reference/replication-formats.md.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// The messages of the status group: a format byte, then records. internals/pve2.md has the layout.
+// The messages of the status group: a format byte, then records. reference/pve2.md has the layout.
 #pragma once
 
 #include <cstddef>

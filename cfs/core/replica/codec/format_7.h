@@ -1,7 +1,7 @@
 // What format 7 packs into fields that were made for something else, so that still older releases
 // can read it. It serves only members and records of releases up to 0.4.0.
 //
-// Source: docs/internals/replication-formats.md.
+// Source: docs/reference/replication-formats.md.
 #pragma once
 
 #include <vector>

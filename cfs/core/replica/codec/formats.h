@@ -5,7 +5,7 @@
 // and a silent member does not force the others back to format 7. That Operate also has the Hello
 // in format 10, if the sender announces that.
 //
-// Source: docs/internals/replication-formats.md, "Agreeing on a format".
+// Source: docs/reference/replication-formats.md, "Agreeing on a format".
 #pragma once
 
 #include <map>

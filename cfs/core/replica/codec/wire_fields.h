@@ -1,6 +1,6 @@
 // The encoding of values that occur both in messages and in the stored promise record.
 //
-// Source: docs/internals/replication-formats.md.
+// Source: docs/reference/replication-formats.md.
 #pragma once
 
 #include <cstdint>
