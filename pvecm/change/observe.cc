@@ -7,6 +7,7 @@
 #include "pvecm/cfsd.h"
 #include "pvecm/config_change.h"
 #include "pvecm/remote/message.h"
+#include "totem/config/device.h"
 #include "totem/config/quorum_check.h"
 
 namespace pvecm {
@@ -78,6 +79,7 @@ change::Layout layout_of(Context& context, const std::string& text) {
     layout.expected_votes = quorum.expected_votes.value_or(0);
     layout.two_node = quorum.two_node;
     layout.tie_break = tie_break_of(*verdict.config, layout);
+    layout.ffsplit = device_kind(*verdict.config) == config::DeviceKind::kFfsplit;
     return layout;
 }
 

@@ -34,6 +34,8 @@ struct Layout {
     std::uint32_t expected_votes = 0;  // quorum.expected_votes; 0 if the file has none
     bool two_node = false;
     NodeId tie_break = kNoNode;  // whose half of the replicas may write; kNoNode: the lowest id
+    // It has a device of totem::config::DeviceKind::kFfsplit, which is paused if it has no votes.
+    bool ffsplit = false;
 
     [[nodiscard]] Nodes ids() const;
     [[nodiscard]] Nodes sleepers() const;

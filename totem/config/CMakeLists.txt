@@ -4,6 +4,7 @@ quorate_core(totem_config
     build_links.cc
     build_sections.cc
     build_totem.cc
+    device.cc
     dialect.cc
     dscp.cc
     encoding.cc
