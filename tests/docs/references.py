@@ -29,6 +29,7 @@ PROPERTY_ID = re.compile(r"(?<![\w.-])[A-Z][1-9]\d?(?:\.\d)?b?(?!\w|\.\d)")
 # A table row with an id, a name and a sentence.
 DEFINITION = re.compile(rf"^\| ({PROPERTY_ID.pattern}) \| [^|\s][^|]*\| [^|\s]", re.M)
 OUTSIDE_TABLE = re.compile(r"<!-- outside pages -->.*?<!-- end -->", re.S)
+OWN_ANCHOR = re.compile(r'<a id="([\w-]+)"></a>')
 FIRST_CELL = re.compile(r"^\|[^|\n]*", re.M)
 
 
@@ -38,8 +39,8 @@ def blank(pattern: re.Pattern[str], text: str) -> str:
 
 
 def anchors(markdown: str) -> set[str]:
-    """The anchors of a page's headings, as GitHub makes them."""
-    found: set[str] = set()
+    """The anchors that a page sets itself, and those of its headings, as GitHub makes them."""
+    found = set(OWN_ANCHOR.findall(blank(FENCED, markdown)))
     for heading in re.findall(r"^#+ +(.*?) *$", blank(FENCED, markdown), re.M):
         slug = re.sub(r"[^\w -]", "", re.sub(r"\]\([^)]*\)", "", heading).lower()).replace(" ", "-")
         anchor, repeats = slug, 0

@@ -19,6 +19,7 @@ GOOD = {
                                     "| E2.1 | self | Included. |\n| E3b | sent | Sent. |\n",
     "docs/guide.md": "# First steps, with `ring.conf`\n\nE4, E2.1 and E3b. See properties.md, `totem/core/node.h`,\n"
                      "`totem/core/node`, `totem/core/{node,codec}.h`, `node.h`, `core/co*.h`, read/write, -O2.\n"
+                     "| <a id=\"row\"></a>a [row](#row) |\n"
                      "## Twice\n## Twice\n[second](#twice-1), `array[1](x)`\n```\n# not a heading\n```\n",
     "packaging/man/totemd.8": "See \\fIdocs/guide.md\\fR.\n",
     "totem/core/node.h": "// E4; wire.md 5, docs/guide.md; paper size A4.\n",
