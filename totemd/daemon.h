@@ -101,7 +101,6 @@ class Daemon final : private DriverListener {
     void tell_of_services(std::string_view what, bool numbers);
     // Names whom this node sends to, or no longer; `before`: those of the last configuration.
     void tell_of_peers(const std::vector<config::ResolvedNode>& before);
-    void become_realtime();
     void wait_for_signal();
     void watch_counters();
     void on_signal(int signal);

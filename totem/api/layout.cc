@@ -44,10 +44,6 @@ std::string_view read_name(const StructReader& request, std::size_t offset) {
     return group::as_text(request.bytes(offset + 8, length));
 }
 
-std::uint16_t read_name_length(const StructReader& request, std::size_t offset) {
-    return request.u16(offset);
-}
-
 MessageBuilder::MessageBuilder(ConnectionId connection, ClientMessage::Kind kind, std::uint32_t id,
                                std::size_t size, FramePool& pool) {
     TOTEM_CHECK(size >= kResponseHeaderBytes);

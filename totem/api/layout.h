@@ -80,8 +80,6 @@ inline constexpr std::uint32_t kNoRequest = 0xFFFFFFFFU;
 
 // The bytes of a mar_name at `offset`. Its length field is cut to what a name can hold.
 [[nodiscard]] std::string_view read_name(const StructReader& request, std::size_t offset);
-// Its length field as sent, for those who must refuse what is too long.
-[[nodiscard]] std::uint16_t read_name_length(const StructReader& request, std::size_t offset);
 
 // ---- replies and events -------------------------------------------------------------------------
 
