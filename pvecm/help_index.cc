@@ -67,6 +67,7 @@ std::span<const HelpGroup> help_groups() {
           {"wake", "end a node's sleep without a reboot", "pve3"},
           {"expected", "set the expected votes, for quorum after nodes have failed", "1"},
           {"qdevice setup", "add a quorum device", "192.0.2.9"},
+          {"qdevice repair", "fit the quorum device to the node list"},
           {"qdevice remove", "remove the quorum device"}}},
         {"Change the configuration",
          {{"config check", "check a corosync.conf, and show what it changes", "/root/new.conf"},

@@ -23,6 +23,9 @@ using Names = std::vector<std::string_view>;
 constexpr auto kFirstCommands = std::to_array<std::string_view>(
     {"create", "expected", "help", "keygen", "nodes", "status", "wait-quorum"});
 
+// The same for `pvecm qdevice`: s is setup, and r and re are remove.
+constexpr auto kFirstDeviceCommands = std::to_array<std::string_view>({"remove", "setup"});
+
 // Ours need cfsd. While pmxcfs is in charge, Proxmox's commands of the same names run instead.
 constexpr auto kProxmoxCommands = std::to_array<std::string_view>(
     {"add", "addnode", "create", "delnode", "mtunnel", "qdevice remove", "qdevice setup"});
@@ -110,9 +113,9 @@ FoundCommands find_commands(Context& context, std::span<const std::string> words
     if (words.size() < 2 || second_word(*found.front()).empty()) {
         return {found, 1};
     }
-    // Scripts may abbreviate the older `qdevice setup` so.
-    const bool setup = names.front() == "qdevice" && words[1] == "s";
-    names = setup ? Names{"setup"} : matching(found, second_word, words[1]);
+    const Names older =
+        names.front() == "qdevice" ? candidates(words[1], kFirstDeviceCommands) : Names{};
+    names = older.size() == 1 ? older : matching(found, second_word, words[1]);
     if (names.size() != 1) {
         return {found, 1};
     }
@@ -165,8 +168,8 @@ int run_program(Context& context, std::span<const std::string> words) {
         return kFailed;
     }
     if (const auto proxmox = Proxmox::of(context); proxmox && pmxcfs_is_in_charge(context)) {
-        const bool only_ours =
-            command.name == "leave" || (values && values->find("archive") != nullptr);
+        const bool only_ours = command.name == "leave" || command.name == "qdevice repair" ||
+                               (values && values->find("archive") != nullptr);
         if (!only_ours && std::ranges::count(kProxmoxCommands, command.name) != 0) {
             return proxmox->run({words.begin(), words.end()}, context.err);
         }

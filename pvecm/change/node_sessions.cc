@@ -128,20 +128,24 @@ Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
     return cluster;
 }
 
+Result<RemoteHost, std::string> log_in_to_member(Context& context, const ClusterNodes& cluster,
+                                                 const config::ResolvedNode& node,
+                                                 const MemberLogin& login) {
+    const auto targets = ssh_targets(context, node, login.network);
+    if (!targets) {
+        return Unexpected{targets.error()};
+    }
+    const auto check = [&](RemoteHost& reached) { return check_identity(reached, cluster, node); };
+    return node.id == cluster.nodes.front().id
+               ? RemoteHost::local(label_of(node))
+               : log_in_to_node(context, label_of(node), *targets, check, login.key_only);
+}
+
 Result<NodeSessions, std::string> NodeSessions::open(Context& context, const ClusterNodes& cluster,
                                                      const std::string& network) {
     NodeSessions sessions;
     for (const config::ResolvedNode& node : cluster.nodes) {
-        const auto targets = ssh_targets(context, node, network);
-        if (!targets) {
-            return Unexpected{targets.error()};
-        }
-        const auto check = [&](RemoteHost& reached) {
-            return check_identity(reached, cluster, node);
-        };
-        auto host = sessions.hosts_.empty()
-                        ? RemoteHost::local(label_of(node))
-                        : log_in_to_node(context, label_of(node), *targets, check);
+        auto host = log_in_to_member(context, cluster, node, {network});
         if (!host) {
             return Unexpected{host.error()};
         }

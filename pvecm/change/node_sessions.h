@@ -31,6 +31,15 @@ struct ClusterNodes {
 [[nodiscard]] totem::Result<RemoteHost, std::string> log_in_anywhere(
     Context& context, const totem::config::ResolvedNode& node);
 
+struct MemberLogin {
+    std::string network = {};  // see NodeSessions::open()
+    bool key_only = false;     // ssh asks nothing
+};
+// A session with one of the cluster's nodes, which may be this one.
+[[nodiscard]] totem::Result<RemoteHost, std::string> log_in_to_member(
+    Context& context, const ClusterNodes& cluster, const totem::config::ResolvedNode& node,
+    const MemberLogin& login);
+
 class NodeSessions {
   public:
     // Logs in with the caller's ssh: to a node's address in `network` (a CIDR) if that is given,

@@ -115,6 +115,11 @@ totem::Result<change::Observation, std::string> observe(Context& context,
     if (running.quorum.wait_for_all.has_value() || waits != running.quorum.two_node) {
         seen.wait_for_all = waits;
     }
+    std::uint64_t node_votes = 0;
+    for (const Member& member : view->members) {
+        node_votes += member.votes;
+    }
+    const bool by_device = seen.device_voting && node_votes < view->sums.threshold;
     for (const Member& member : view->members) {
         const std::string prefix = "runtime.members." + std::to_string(raw(member.id));
         seen.members[member.id] = {
@@ -122,7 +127,9 @@ totem::Result<change::Observation, std::string> observe(Context& context,
             .stored = number_at(*versions, prefix + ".config_stored_version"),
             .replica = !files.is_object() || (status_lists(files, "synced", member.id) &&
                                               !status_lists(files, "lagging", member.id)),
-            .links = working_links(paths ? *paths : MapKeys{}, knet, member.id)};
+            .links = working_links(paths ? *paths : MapKeys{}, knet, member.id),
+            .lacks_device_vote = by_device && (member.flags & totemctl::kDeviceCastsVote) == 0 &&
+                                 files.is_object() && status_lists(files, "members", member.id)};
     }
     return seen;
 }

@@ -18,8 +18,6 @@ using totem::Unexpected;
 
 namespace {
 
-constexpr const char* kDeviceDirectory = "/etc/corosync/qdevice";
-constexpr const char* kDeviceStore = "/etc/corosync/qdevice/net/nssdb";
 constexpr const char* kDeviceTool = "corosync-qdevice-net-certutil";
 
 // The scripts are fixed; their data arrives on stdin. The result stands between two marks, because
@@ -104,16 +102,35 @@ Reply run_device_tool(std::vector<std::string> words, const std::string& input,
 }
 
 Reply device_state() {
-    if (!run_to_end({kDeviceTool, "-h"}, kDeviceToolTimeout)) {
+    if (!has_device_package()) {
         return Unexpected<std::string>{"install the package corosync-qdevice there"};
     }
     return has_device_store() ? Message{{"store", "1"}} : Message{};
 }
 
-Reply remove_device(Daemons& daemons) {
+Reply inspect_device() {
+    Message state;
+    if (has_device_package()) {
+        state.set("package", "1");
+    }
+    if (has_device_certificates()) {
+        state.set("certificates", "1");
+    }
+    return state;
+}
+
+Reply reply_of_step(const std::optional<std::string>& error) {
+    return error ? Reply{Unexpected{*error}} : Message{};
+}
+
+std::optional<std::string> stop_device(Daemons& daemons) {
     // Without its package, the unit is unknown and there is nothing to disable.
-    auto error = daemons.stop(Daemon::kQdevice);
-    error = error || !device_state() ? error : daemons.set_enabled(Daemon::kQdevice, false);
+    const auto error = daemons.stop(Daemon::kQdevice);
+    return error || !has_device_package() ? error : daemons.set_enabled(Daemon::kQdevice, false);
+}
+
+Reply remove_device(Daemons& daemons) {
+    auto error = stop_device(daemons);
     std::error_code code;
     if (!error &&
         std::filesystem::remove_all(kDeviceDirectory, code) == static_cast<std::uintmax_t>(-1)) {
@@ -124,7 +141,7 @@ Reply remove_device(Daemons& daemons) {
         error = std::string{"cannot sync the removal of "} + kDeviceDirectory + " - " +
                 std::generic_category().message(failed);
     }
-    return error ? Reply{Unexpected{*error}} : Message{};
+    return reply_of_step(error);
 }
 
 Reply install_without_device(Context& context, const std::string& text) {
@@ -154,13 +171,27 @@ totem::Result<std::string, std::string> qnetd_sign(const std::string& host,
     return run_on_arbiter(host, kSignScript, cluster_name + '\n' + request);
 }
 
-bool has_device_store() { return ::access(kDeviceStore, F_OK) == 0; }
+bool has_device_package() {
+    return static_cast<bool>(run_to_end({kDeviceTool, "-h"}, kDeviceToolTimeout));
+}
 
 Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*caller*/) {
     const std::string step = request.text("step");
     const std::string data = request.text("data");
     if (step == "state") {
         return device_state();
+    }
+    if (step == "inspect") {
+        return inspect_device();
+    }
+    if (step == "read-store") {
+        return read_device_store();
+    }
+    if (step == "write-store") {
+        return reply_of_step(write_device_store(request));
+    }
+    if (step == "stop") {
+        return reply_of_step(stop_device(context.daemons));
     }
     if (step == "unlist") {
         return install_without_device(context, data);
@@ -180,9 +211,8 @@ Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*c
     if (step != "start") {
         return Unexpected{"unknown step '" + step + '\''};
     }
-    auto error = context.daemons.start(Daemon::kQdevice);
-    error = error ? error : context.daemons.set_enabled(Daemon::kQdevice, true);
-    return error ? Reply{Unexpected{*error}} : Message{};
+    const auto error = context.daemons.start(Daemon::kQdevice);
+    return reply_of_step(error ? error : context.daemons.set_enabled(Daemon::kQdevice, true));
 }
 
 }  // namespace pvecm

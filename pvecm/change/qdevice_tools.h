@@ -4,12 +4,14 @@
 #include <chrono>
 #include <string>
 
+#include "pvecm/change/device_store.h"
 #include "totem/core/result.h"
 
 namespace pvecm {
 
 // On a busy host, pk12util takes minutes to derive its keys.
 inline constexpr std::chrono::minutes kDeviceToolTimeout{5};
+inline constexpr auto kDeviceStepTimeout = kDeviceToolTimeout + RemoteHost::kReplyTimeout;
 
 // Creates the arbiter's certificate authority if it has none, and returns its certificate. Fails if
 // corosync-qnetd is not running.
@@ -19,7 +21,7 @@ inline constexpr std::chrono::minutes kDeviceToolTimeout{5};
                                                                  const std::string& cluster_name,
                                                                  const std::string& request);
 
-// Whether this node has the certificates of a quorum device.
-[[nodiscard]] bool has_device_store();
+// Whether this node has corosync-qdevice.
+[[nodiscard]] bool has_device_package();
 
 }  // namespace pvecm

@@ -16,7 +16,6 @@
 #include <thread>
 #include <unistd.h>
 
-#include "pvecm/change/qnetd_probe.h"
 #include "pvecm/config_change.h"
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/new_file.h"
@@ -218,27 +217,28 @@ QnetdArchive::Result<QnetdArchive> QnetdArchive::open(const Context& context,
     return archive;
 }
 
-std::optional<QnetdArchive> QnetdArchive::used_by(const Context& context, const std::string& host) {
+std::optional<QnetdArchive> QnetdArchive::used_by(const Context& context,
+                                                  const QnetdAddress& qnetd) {
     auto archive = read(kept_archive_path(context));
-    if (!archive || check_qnetd(host, archive->authority_)) {
+    if (!archive || check_qnetd(qnetd, archive->authority_)) {
         return std::nullopt;
     }
     report_reuse(context, kept_archive_path(context));
     return std::move(*archive);
 }
 
-std::optional<std::string> QnetdArchive::await_qnetd(Context& context, const std::string& host,
+std::optional<std::string> QnetdArchive::await_qnetd(Context& context, const QnetdAddress& qnetd,
                                                      const std::string& path) const {
     const auto deadline = std::chrono::steady_clock::now() + kUnpackTimeout;
     std::string shown;
-    while (const auto lack = check_qnetd(host, authority_)) {
+    while (const auto lack = check_qnetd(qnetd, authority_)) {
         if (std::chrono::steady_clock::now() >= deadline) {
             return "gave up after " + std::to_string(kUnpackTimeout.count()) +
                    " minutes: " + *lack + ". The cluster is unchanged. Repeat the command to go on";
         }
         if (*lack != shown) {
-            context.out << (shown.empty() ? unpack_instructions(host, path) : "") << "waiting for "
-                        << host << ": " << *lack << '\n'
+            context.out << (shown.empty() ? unpack_instructions(qnetd.host, path) : "")
+                        << "waiting for " << qnetd.host << ": " << *lack << '\n'
                         << std::flush;
             shown = *lack;
         }

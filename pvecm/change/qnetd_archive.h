@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "pvecm/change/qnetd_probe.h"
 #include "pvecm/command.h"
 #include "totem/core/result.h"
 
@@ -18,13 +19,14 @@ class QnetdArchive {
 
     // The archive at `path`. If there is none, it writes the cluster's there, or else a new one.
     [[nodiscard]] static Result<QnetdArchive> open(const Context& context, const std::string& path);
-    // The cluster's archive, if the qnetd at `host` runs with its database.
+    // The cluster's archive, if that qnetd runs with its database.
     [[nodiscard]] static std::optional<QnetdArchive> used_by(const Context& context,
-                                                             const std::string& host);
+                                                             const QnetdAddress& qnetd);
 
-    // Says how to unpack `path` on `host`, and waits until qnetd runs with it. It then is the
+    // Says how to unpack `path` on its host, and waits until qnetd runs with it. It then is the
     // cluster's archive. Returns the error.
-    [[nodiscard]] std::optional<std::string> await_qnetd(Context& context, const std::string& host,
+    [[nodiscard]] std::optional<std::string> await_qnetd(Context& context,
+                                                         const QnetdAddress& qnetd,
                                                          const std::string& path) const;
 
     // The certificate of the authority, in PEM format.

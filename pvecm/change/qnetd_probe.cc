@@ -24,11 +24,12 @@ constexpr std::string_view kQnetdPreinit{"\0\0\0\0\0\x09\0\x01\0\x05pvecm", 15};
 constexpr std::string_view kQnetdPreinitReply{"\0\x01\0\0\0", 5};  // and the length's last byte
 constexpr std::string_view kQnetdStartTls{"\0\x02\0\0\0\0", 6};
 
-totem::Result<totem::net::FileDescriptor, std::string> connect_to_qnetd(const std::string& host) {
+totem::Result<totem::net::FileDescriptor, std::string> connect_to_qnetd(const QnetdAddress& qnetd) {
     addrinfo hints{};
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* found = nullptr;
-    if (const int error = ::getaddrinfo(host.c_str(), "5403", &hints, &found); error != 0) {
+    if (const int error = ::getaddrinfo(qnetd.host.c_str(), qnetd.port.c_str(), &hints, &found);
+        error != 0) {
         return totem::Unexpected{"its name does not resolve: " +
                                  std::string{::gai_strerror(error)}};
     }
@@ -45,22 +46,31 @@ totem::Result<totem::net::FileDescriptor, std::string> connect_to_qnetd(const st
         }
         error = errno == EINPROGRESS ? ETIMEDOUT : errno;
     }
-    return totem::Unexpected{"TCP port 5403 does not answer: " +
-                             std::generic_category().message(error)};
+    return totem::Unexpected{"TCP port " + qnetd.port +
+                             " does not answer: " + std::generic_category().message(error)};
 }
 
-bool ask_qnetd_for_tls(int socket) {
-    const auto send = [socket](std::string_view bytes) {
-        return ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == std::ssize(bytes);
-    };
+bool send_to_qnetd(int socket, std::string_view bytes) {
+    return ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == std::ssize(bytes);
+}
+
+totem::Result<totem::net::FileDescriptor, std::string> greet_qnetd(const QnetdAddress& qnetd) {
+    auto socket = connect_to_qnetd(qnetd);
+    if (!socket) {
+        return socket;
+    }
     std::array<char, 256> reply{};
     const auto receive = [&](std::size_t size) {
-        return ::recv(socket, reply.data(), size, MSG_WAITALL) == static_cast<ssize_t>(size);
+        return ::recv(socket->get(), reply.data(), size, MSG_WAITALL) == static_cast<ssize_t>(size);
     };
     constexpr std::size_t kKnown = kQnetdPreinitReply.size();
-    return send(kQnetdPreinit) && receive(kKnown + 1) &&
-           std::string_view(reply.data(), kKnown) == kQnetdPreinitReply &&
-           receive(static_cast<unsigned char>(reply[kKnown])) && send(kQnetdStartTls);
+    if (send_to_qnetd(socket->get(), kQnetdPreinit) && receive(kKnown + 1) &&
+        std::string_view(reply.data(), kKnown) == kQnetdPreinitReply &&
+        receive(static_cast<unsigned char>(reply[kKnown]))) {
+        return socket;
+    }
+    return totem::Unexpected{"TCP port " + qnetd.port +
+                             " is open, but no corosync-qnetd answers there"};
 }
 
 bool is_issued_by(X509* certificate, const std::string& authority) {
@@ -73,13 +83,18 @@ bool is_issued_by(X509* certificate, const std::string& authority) {
 
 }  // namespace
 
-std::optional<std::string> check_qnetd(const std::string& host, const std::string& authority) {
-    const auto socket = connect_to_qnetd(host);
+std::optional<std::string> check_qnetd_answers(const QnetdAddress& qnetd) {
+    const auto socket = greet_qnetd(qnetd);
+    return socket ? std::nullopt : std::optional{socket.error()};
+}
+
+std::optional<std::string> check_qnetd(const QnetdAddress& qnetd, const std::string& authority) {
+    const auto socket = greet_qnetd(qnetd);
     if (!socket) {
         return socket.error();
     }
-    if (!ask_qnetd_for_tls(socket->get())) {
-        return "TCP port 5403 is open, but no corosync-qnetd answers there";
+    if (!send_to_qnetd(socket->get(), kQnetdStartTls)) {
+        return "corosync-qnetd has closed the connection";
     }
     const std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)> settings(
         ::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free);

@@ -6,9 +6,17 @@
 
 namespace pvecm {
 
-// Empty if the qnetd at `host` has a certificate from `authority`, which is in PEM format.
+struct QnetdAddress {
+    std::string host;
+    std::string port = "5403";
+};
+
+// Empty if a qnetd answers there. Otherwise the reason, as a clause.
+[[nodiscard]] std::optional<std::string> check_qnetd_answers(const QnetdAddress& qnetd);
+
+// Empty if that qnetd has a certificate from `authority`, which is in PEM format.
 // Otherwise the reason, as a clause. Takes a few seconds for each address that is silent.
-[[nodiscard]] std::optional<std::string> check_qnetd(const std::string& host,
+[[nodiscard]] std::optional<std::string> check_qnetd(const QnetdAddress& qnetd,
                                                      const std::string& authority);
 
 }  // namespace pvecm

@@ -5,6 +5,7 @@
 #include <ostream>
 #include <utility>
 
+#include "pvecm/change/device_repair.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/local_lock.h"
 #include "pvecm/membership/join.h"
@@ -32,6 +33,14 @@ totem::Result<membership::NewNode, std::string> node_of_options(std::string name
                                std::move(*addresses), given_priorities(values)};
 }
 
+// Proxmox's own join knows nothing of a quorum device.
+int after_proxmox_join(Context& context, int status) {
+    if (status == kDone) {
+        fit_device_to_nodes(context, context.out, FreshJoin{});
+    }
+    return status;
+}
+
 int run_add(Context& context, const Values& values) {
     const bool json = values.flag("json");
     const std::string fingerprint =
@@ -42,7 +51,7 @@ int run_add(Context& context, const Values& values) {
         json || keep_guests || values.flag("use_ssh") || Login::is_ssh_fingerprint(fingerprint);
     const auto proxmox = needs_ssh ? std::nullopt : Proxmox::of(context);
     if (proxmox && !fingerprint.empty()) {
-        return proxmox->add(values, context.err);
+        return after_proxmox_join(context, proxmox->add(values, context.err));
     }
     auto answers =
         proxmox ? dialog::take_login_answers(context.caller, dialog::kShortSilence) : std::nullopt;
@@ -67,7 +76,7 @@ int run_add(Context& context, const Values& values) {
             context.out
                 << "ssh cannot log in with a key, so Proxmox's own join takes the password.\n"
                 << std::flush;
-            return proxmox->add(values, context.err, answers);
+            return after_proxmox_join(context, proxmox->add(values, context.err, answers));
         }
     }
     error = error ? error : fit_keeper_votes(context, steps, totem::NodeId{join.node_id()});

@@ -23,6 +23,7 @@ std::span<const Command> commands() {
         list.push_back(link_status_command());
         list.push_back(qdevice_status_command());
         list.push_back(qdevice_remove_command());
+        list.push_back(qdevice_repair_command());
         list.push_back(qdevice_setup_command());
         list.push_back(rotate_key_command());
         list.push_back(create_command());

@@ -24,6 +24,7 @@ namespace pvecm {
 [[nodiscard]] Command link_status_command();
 [[nodiscard]] Command qdevice_status_command();
 [[nodiscard]] Command qdevice_remove_command();
+[[nodiscard]] Command qdevice_repair_command();
 [[nodiscard]] Command qdevice_setup_command();
 [[nodiscard]] Command rotate_key_command();
 [[nodiscard]] Command create_command();

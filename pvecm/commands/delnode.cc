@@ -4,10 +4,12 @@
 #include <ostream>
 #include <system_error>
 
+#include "pvecm/change/device_repair.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/node_list.h"
+#include "totem/config/device.h"
 
 namespace pvecm {
 
@@ -37,13 +39,27 @@ bool wants_directory_removed(Context& context, const Values& values, const std::
 
 Error confirm_is_off(Context& context, const Values& values, const std::string& name) {
     if (values.flag("yes") ||
-        dialog::agrees(context, {"The cluster has no quorum without " + name +
-                                 ". If that node is only cut off, both sides may act "
-                                 "independently.\nIs it off, or separated?"})) {
+        dialog::agrees(context,
+                       {"The cluster has no quorum without " + name +
+                        ". If that node is only cut off, both sides may act "
+                        "independently.\nIs it switched off, or has it run 'pvecm leave'?"})) {
         return std::nullopt;
     }
     return "cluster not ready - no quorum?\nIf " + name +
-           " is off or separated, remove it with: pvecm delnode " + name + " -yes";
+           " is switched off, or has run 'pvecm leave', remove it with: pvecm delnode " + name +
+           " -yes";
+}
+
+// A removed node that only reaches qnetd blocks its vote. Scripts expect no question here.
+bool agrees_beside_device(Context& context, const Values& values,
+                          const totem::config::ClusterConfig& config, const std::string& name) {
+    return values.flag("yes") || context.caller.kind != dialog::Caller::Kind::kTerminal ||
+           device_kind(config) != totem::config::DeviceKind::kFfsplit ||
+           has_paused_device(config) ||
+           dialog::agrees(context, {"If " + name +
+                                    " is only cut off and still reaches qnetd, the QDevice stops "
+                                    "voting for the other nodes, and they can lose quorum.\nIs it "
+                                    "switched off, or has it run 'pvecm leave'?"});
 }
 
 Error delete_node(Context& context, const Values& values) {
@@ -70,14 +86,15 @@ Error delete_node(Context& context, const Values& values) {
     if (Error error = is_off ? confirm_is_off(context, values, name) : std::nullopt) {
         return error;
     }
+    if (!is_off && node != nullptr && !is_member(*view, id) &&
+        !agrees_beside_device(context, values, file->config, name)) {
+        return "nothing was changed";
+    }
     const bool purge = wants_directory_removed(context, values, name);
     if (Error error = remove_node(context, {name, is_off, purge, given})) {
         return error;
     }
-    if (!file->config.quorum.device.model.empty()) {
-        context.err << "the quorum device was set up for the old node list: run pvecm qdevice "
-                       "remove, and set it up again if the number of nodes is even\n";
-    }
+    fit_device_to_nodes(context, context.out);
     return std::nullopt;
 }
 
@@ -96,7 +113,8 @@ Command delnode_command() {
                  {{"purge", Format::kFlag, "Also delete /etc/pve/nodes/NODE."},
                   {"yes", Format::kFlag,
                    "Do not ask for confirmation. If the cluster has no quorum without the node to "
-                   "be removed, you confirm with this option that the node is off or separated."}}},
+                   "be removed, you confirm with this option that the node is switched off, or has "
+                   "run pvecm leave."}}},
             membership::run_delnode};
 }
 

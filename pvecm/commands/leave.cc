@@ -18,6 +18,7 @@
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/new_file.h"
 #include "pvecm/sleep/sleep_change.h"
+#include "totem/config/device.h"
 #include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
 
@@ -171,6 +172,9 @@ Error leave_cluster(Context& context, const Values& values) {
     if (!*unlisted) {
         context.out << "If the cluster still lists it, run there: pvecm delnode "
                     << totem::shell_word(name) << '\n';
+    } else if (file && file->config.nodes.size() > 1 &&
+               device_kind(file->config) == totem::config::DeviceKind::kFfsplit) {
+        context.out << "The cluster has a quorum device, so run there: pvecm qdevice repair\n";
     }
     return std::nullopt;
 }

@@ -1,10 +1,13 @@
 #include "pvecm/membership/join.h"
 
+#include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <ostream>
 #include <system_error>
 
 #include "pvecm/cfsd.h"
+#include "pvecm/change/device_repair.h"
 #include "pvecm/config_change.h"
 #include "pvecm/membership/join_journal.h"
 #include "pvecm/membership/kept_guests.h"
@@ -98,6 +101,11 @@ Error Join::run() {
     static_cast<void>(member_->call("done"));  // the end of the session releases the locks too
     const auto proxmox = Proxmox::of(context_);
     error = proxmox && joined ? proxmox->after_join(steps_) : std::nullopt;
+    // While the journal exists, so that repeating the command finishes this too.
+    if (joined) {
+        fit_device_to_nodes(context_, steps_,
+                            FreshJoin{totem::NodeId{cluster_.member_id}, &*member_});
+    }
     if (failure) {
         return (error ? *error + '\n' : "") + *failure + '\n' + unfinished_text(context_, journal_);
     }
@@ -262,8 +270,12 @@ Error Join::begin(bool was_interrupted) {
     context_.err << ignored_priorities(cluster_.file.config, options_.node);
     Error error = add_default_address(context_, cluster_, options_.node);
     error = error ? error : judge(context_, address_problems(context_, options_.node), false);
-    error =
-        error ? error : judge(context_, cluster_problems(cluster_, options_.host), options_.force);
+    if (!error) {
+        Problems problems = cluster_problems(cluster_, options_.host);
+        std::ranges::move(device_problems(context_, cluster_, options_.node),
+                          std::back_inserter(problems));
+        error = judge(context_, problems, options_.force);
+    }
     error = error ? error : check_guests();
     Message request = to_message(options_.node);
     if (was_interrupted || options_.force) {

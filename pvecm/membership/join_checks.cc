@@ -9,11 +9,16 @@
 #include <utility>
 
 #include "pvecm/cfsd.h"
+#include "pvecm/change/device_section.h"
+#include "pvecm/change/observe.h"
+#include "pvecm/change/qdevice_tools.h"
+#include "pvecm/change/review.h"
 #include "pvecm/config_change.h"
 #include "pvecm/membership/local_state.h"
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/membership/udp_probe.h"
 #include "pvecm/network_options.h"
+#include "totem/config/device.h"
 #include "totem/core/quoting.h"
 #include "totem/host/example_config.h"
 
@@ -85,9 +90,18 @@ totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member) {
         return Unexpected{file.error()};
     }
     const auto theirs = static_cast<std::int64_t>(reply->number("time").value_or(0));
-    return ClusterInfo{std::move(*file),
-                       static_cast<std::uint32_t>(reply->number("nodeid").value_or(0)),
-                       reply->text("release"), theirs - std::clamp(theirs, before, after)};
+    ClusterInfo cluster{std::move(*file),
+                        static_cast<std::uint32_t>(reply->number("nodeid").value_or(0)),
+                        reply->text("release"), theirs - std::clamp(theirs, before, after)};
+    constexpr std::string_view kOffline = "offline:";
+    for (const auto& field : reply->fields()) {
+        if (const auto id = field.first.starts_with(kOffline)
+                                ? parse_decimal(field.first.substr(kOffline.size()))
+                                : std::nullopt) {
+            cluster.offline.push_back(totem::NodeId{static_cast<std::uint32_t>(*id)});
+        }
+    }
+    return cluster;
 }
 
 // They are in the database, which a join replaces.
@@ -165,9 +179,40 @@ Problems cluster_problems(const ClusterInfo& cluster, const std::string& member)
                            (cluster.clock_ahead_ms > 0 ? " s behind" : " s ahead of") +
                            " that of " + member + ". Synchronise the clocks");
     }
-    if (!cluster.file.config.quorum.device.model.empty()) {
+    return problems;
+}
+
+Problems device_problems(Context& context, const ClusterInfo& cluster, const NewNode& node) {
+    namespace change = reconfig::change;
+    const auto& config = cluster.file.config;
+    const auto placement = place_node(context.host, config, node, true);
+    if (device_kind(config) == totem::config::DeviceKind::kNone || !placement) {
+        return {};  // the member refuses a node that it cannot place
+    }
+    const totem::NodeId self{placement->id};
+    const change::Layout from = layout_of(context, cluster.file.text);
+    change::Layout to = from;
+    to.nodes.try_emplace(self, change::Node{.votes = node.votes.value_or(1)});
+    change::Observation seen{.members = {{self, {}}}};
+    for (const totem::NodeId id : change::without(from.ids(), cluster.offline)) {
+        seen.members.try_emplace(id);
+    }
+    const change::DeviceAtJoin plan = plan_device_at_join(from, to, seen);
+    if (plan.manual) {
+        return {manual_device_text(*plan.manual) + ". Run 'pvecm qdevice remove' there first"};
+    }
+    Problems problems;
+    for (const auto& listed : nodes_of(context, cluster.file.text)) {
+        if (std::ranges::count(plan.missing, listed.id) != 0) {
+            problems.push_back("the quorum device cannot be paused while " + label_of(listed) +
+                               " is offline. Start that node, or if it is gone for good, first run "
+                               "on a member: pvecm delnode " +
+                               totem::shell_word(label_of(listed)));
+        }
+    }
+    if (plan.will_vote && !has_device_package()) {
         problems.emplace_back(
-            "the cluster has a quorum device. Run 'pvecm qdevice remove' there first");
+            "the cluster has a quorum device. Install the package corosync-qdevice on this node");
     }
     return problems;
 }

@@ -9,6 +9,7 @@
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/remote/remote_host.h"
+#include "reconfig/change/layout.h"
 
 namespace pvecm::membership {
 
@@ -20,6 +21,7 @@ struct ClusterInfo {
     std::uint32_t member_id = 0;
     std::string release;
     std::int64_t clock_ahead_ms = 0;  // the member's, beyond what the round trip explains
+    reconfig::change::Nodes offline = {};
 };
 [[nodiscard]] totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member);
 
@@ -29,8 +31,11 @@ struct ClusterInfo {
 [[nodiscard]] Problems guest_problems(Context& context);
 // Each address must be configured exactly once on this host.
 [[nodiscard]] Problems address_problems(Context& context, const NewNode& node);
-// Releases, clocks and the quorum device.
+// Releases and clocks.
 [[nodiscard]] Problems cluster_problems(const ClusterInfo& cluster, const std::string& member);
+// What would keep the cluster's quorum device from following the new node list.
+[[nodiscard]] Problems device_problems(Context& context, const ClusterInfo& cluster,
+                                       const NewNode& node);
 // Runs the step "probe" with the member. `config` is the file with this node in it.
 [[nodiscard]] Problems network_problems(RemoteHost& member, std::uint32_t member_id,
                                         const totem::config::ResolvedConfig& config);

@@ -7,6 +7,7 @@
 
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/network_options.h"
+#include "totem/config/device.h"
 #include "totem/config/local_node.h"
 #include "totem/config/networks.h"
 #include "totem/core/quoting.h"
@@ -239,6 +240,10 @@ void add_entry(ConfigEditor& editor, const ClusterConfig& config, const NewNode&
 void remove_entry(ConfigEditor& editor, const ClusterConfig& config, const NodeConfig& node) {
     editor.remove_node(node.pos);
     adjust_quorum(editor, config, -std::int64_t{node.quorum_votes});
+    // votequorum refuses the number 2 beside a device, although it counts so without the line.
+    if (config.nodes.size() == 2 && device_kind(config) == totem::config::DeviceKind::kFfsplit) {
+        editor.remove_key("quorum.expected_votes");
+    }
 }
 
 const NodeConfig* find_node(const ClusterConfig& config, const std::string& name_or_address) {

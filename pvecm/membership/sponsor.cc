@@ -239,10 +239,16 @@ Reply answer_cluster_info(Context& context, const Message& /*request*/, Channel&
     if (!file) {
         return Unexpected{file.error()};
     }
-    return Message{{"config", file->text},
-                   {"nodeid", std::to_string(totem::raw(view->self))},
-                   {"time", std::to_string(clock_milliseconds())},
-                   {"release", release_of_pvecm()}};
+    Message info{{"config", file->text},
+                 {"nodeid", std::to_string(totem::raw(view->self))},
+                 {"time", std::to_string(clock_milliseconds())},
+                 {"release", release_of_pvecm()}};
+    for (const ListedNode& node : view->listed) {
+        if (!is_member(*view, totem::raw(node.id))) {
+            info.set("offline:" + std::to_string(totem::raw(node.id)), "1");
+        }
+    }
+    return info;
 }
 
 Reply answer_join(Context& context, const Message& request, Channel& caller) {

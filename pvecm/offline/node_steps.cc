@@ -10,6 +10,7 @@
 #include "pvecm/new_file.h"
 #include "pvecm/offline/journal.h"
 #include "pvecm/offline/node_check.h"
+#include "totem/config/device.h"
 #include "totem/host/config_file.h"
 
 namespace pvecm::offline {
@@ -103,12 +104,14 @@ Error check_device_votes(Context& context) {
                  "delete the section quorum.device";
 }
 
-// The daemon of a device that has left the file would fail at each boot.
+// The daemon of a device that has left the file would fail at each boot. A paused one needs its
+// certificates again later.
 Error settle_device(Context& context, Channel& caller) {
     if (lists_device(context)) {
         return check_device_votes(context);
     }
-    if (!has_device_store()) {
+    const auto file = installed_config(context);
+    if (!has_device_store() || (file && has_paused_device(*file))) {
         return std::nullopt;
     }
     const Reply removed = answer_qdevice_step(context, {{"step", "remove"}}, caller);

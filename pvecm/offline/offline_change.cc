@@ -12,6 +12,7 @@
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/offline/node_steps.h"
 #include "reconfig/change/forecast.h"
+#include "totem/config/device.h"
 #include "totem/host/config_file.h"
 #include "totem/process/wait_until.h"
 
@@ -60,7 +61,8 @@ Error check_renaming(const config::ClusterConfig& former, const config::ClusterC
     if (name.empty() || name == wanted.totem.cluster_name) {
         return std::nullopt;
     }
-    if (!wanted.quorum.device.model.empty()) {
+    if (!wanted.quorum.device.model.empty() ||
+        device_kind(wanted) == config::DeviceKind::kFfsplit) {
         return "the QDevice's certificates are for the name '" + name +
                "'. First run: pvecm qdevice remove";
     }

@@ -43,8 +43,9 @@ std::vector<std::string> login_targets(Context& context, const std::string& name
 totem::Result<RemoteHost, std::string> log_in_to_node(const Context& context,
                                                       const std::string& name,
                                                       const std::vector<std::string>& targets,
-                                                      const HostCheck& check) {
-    const Login::Options options = login_options(context, name);
+                                                      const HostCheck& check, bool key_only) {
+    Login::Options options = login_options(context, name);
+    options.key_only = key_only;
     std::string errors;
     for (const std::string& target : targets) {
         auto host = RemoteHost::connect(Login{target, options});

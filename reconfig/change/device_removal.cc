@@ -30,6 +30,9 @@ bool is_stranded(const Layout& file, std::uint64_t version, const Observation& s
 }
 
 DeviceRemoval plan_device_removal(const Request& request, const Observation& seen) {
+    if (request.from.ffsplit && request.from.device_votes == 0) {
+        return {};  // it is paused, so no vote changes
+    }
     // Until the reload, an interrupted run's quorum is still the device's.
     const bool lowered = request.written && seen.quorate && seen.lowered_to != 0 &&
                          not_running({seen.self}, request.version, seen).empty();

@@ -19,6 +19,11 @@ std::optional<ManualDevice> why_device_is_manual(const Layout& layout) {
                : std::optional{ManualDevice::kUnequalVotes};
 }
 
+bool needs_device_by_hand(const Layout& layout) {
+    const bool should_vote = layout.ffsplit && device_should_vote(layout.nodes.size());
+    return (layout.device_votes != 0 || should_vote) && why_device_is_manual(layout).has_value();
+}
+
 DeviceAtJoin plan_device_at_join(const Layout& from, const Layout& to, const Observation& seen) {
     const bool votes = from.device_votes != 0;
     const bool will_vote = from.ffsplit && device_should_vote(to.nodes.size());

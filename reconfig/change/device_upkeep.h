@@ -27,12 +27,15 @@ enum class ManualDevice : std::uint8_t {
 // For a layout with a device, which may be paused.
 [[nodiscard]] std::optional<ManualDevice> why_device_is_manual(const Layout& layout);
 
+// Whether the device of `layout` votes or should vote, and the rule does not hold.
+[[nodiscard]] bool needs_device_by_hand(const Layout& layout);
+
 // Whether a node may be added, given the repair that follows.
 struct DeviceAtJoin {
     // Refuse: the rule does not hold, and the device votes or would have to.
     std::optional<ManualDevice> manual = {};
-    // Refuse: these must run or be removed first. With them missing, the device could not be paused,
-    // and the cluster would need one vote more than before.
+    // Refuse: these must run or be removed first. With them missing, the device could not be
+    // paused, and the cluster would need one vote more than before.
     Nodes missing = {};
     // The new node needs corosync-qdevice.
     bool will_vote = false;

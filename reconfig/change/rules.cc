@@ -98,8 +98,16 @@ Check check_old_replicas(const Layout& from, const Layout& to, const Observation
 
 Check check_replicas(const Layout& to, const Observation& seen, NodeId joining) {
     const Nodes replicas = replicas_among(without(to.ids(), {joining}), seen);
-    // The joining node adds its votes, but breaks no tie before it has the files.
-    const totem::Votes votes{to.votes_of(replicas) + to.votes_of({joining}), to.node_votes()};
+    const bool spares_device =
+        totem::Votes{to.votes_of(seen.online(to.ids())), to.expected()}.is_majority(
+            totem::Tie::kLoses);
+    const Nodes catching_up = members_where(
+        without(to.ids(), {joining}), seen,
+        [&](NodeId, const Member& one) { return spares_device && one.lacks_device_vote; });
+    // These and the joining node add their votes, but break no tie before they have the files.
+    const totem::Votes votes{to.votes_of(replicas) + to.votes_of(without(catching_up, replicas)) +
+                                 to.votes_of({joining}),
+                             to.node_votes()};
     if (votes.is_majority(to.tie_of(replicas))) {
         return std::nullopt;
     }

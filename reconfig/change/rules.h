@@ -18,6 +18,9 @@ struct Member {
     std::optional<std::uint64_t> stored = {};
     bool replica = true;          // its cfsd is synced, and so installs a new file
     std::set<LinkId> links = {};  // those over which the observing node reaches it
+    // Its cfsd runs, but is not synced: the ring has quorum only by the device's vote, which this
+    // member does not get.
+    bool lacks_device_vote = false;
 };
 
 // The cluster as the node that makes the change sees it.
@@ -90,7 +93,8 @@ using Check = std::optional<Obstacle>;
 // enough. An override before or after the change waives it.
 [[nodiscard]] Check check_old_replicas(const Layout& from, const Layout& to,
                                        const Observation& seen);
-// The synced replicas and `joining` must be able to write by the votes of `to`.
+// The synced replicas and `joining` must be able to write by the votes of `to`. A member that lacks
+// only the device's vote counts like `joining`, if `to` gives it quorum without that vote.
 [[nodiscard]] Check check_replicas(const Layout& to, const Observation& seen, NodeId joining);
 
 // Members among `nodes` that do not run `version` yet, or have not stored it.

@@ -213,7 +213,7 @@ class Device(changes.ChangeTest):
     def test_the_device_is_removed_while_a_node_is_dead(self):
         lab = self.start_with_device()
         self.kill_node_2()
-        self.assertIn("If node2 is off or separated, run: pvecm qdevice remove -yes",
+        self.assertIn("If node2 is switched off, or has run 'pvecm leave', run: pvecm qdevice remove -yes",
                       self.refused(1, "qdevice", "remove"))
         lab.shell(1, "grep -q device %s; echo still >/etc/pve/written" % SHARED_CONF)
         self.assertTrue(killed_at(lab, 1, "rmdir", 1, "qdevice", "remove", "-yes"))

@@ -44,14 +44,14 @@ TABLE = {
     ],
     "cut": [
         Row("expected 1", "Expect 1 vote instead of 2", "commands/expected.cc"),
-        Row("delnode node2 -purge", "Is it off, or separated?", "commands/delnode.cc"),
+        Row("delnode node2 -purge", "Is it switched off, or has it run 'pvecm leave'?", "commands/delnode.cc"),
         Row("config apply -offline /run/alone.conf", "Are they off for good?", "offline/offline_change.cc"),
     ],
     "saved": [
         Row("conflict restore -all", "Replace these current files?", "commands/conflict.cc"),
         Row("conflict dismiss", "Delete them?", "commands/conflict.cc"),
     ],
-    "device": [Row("qdevice remove", "Is each missing node off", "commands/qdevice.cc")],
+    "device": [Row("qdevice remove", "Is each missing node switched off", "commands/qdevice.cc")],
     # This question is only about the directory, and the node is removed anyway.
     "directory": [Row("delnode node2", "Also delete /etc/pve/nodes/node2", "commands/delnode.cc", status=0)],
 }

@@ -51,7 +51,8 @@ TEST(PvecmProgram, EachCommandHasHelpWithAValidExample) {
         }
     }
     for (const char* line :
-         {"mtunnel -run-command -- df -h", "restore file -to -h", "qdevice s host"}) {
+         {"mtunnel -run-command -- df -h", "restore file -to -h", "qdevice s host",
+          "qdevice r -yes", "qdevice re -yes", "qdevice rep"}) {
         EXPECT_EQ(program.run(split_at(' ', line)), 255);
         EXPECT_EQ(program.err, "please run as root\n") << line;
     }

@@ -7,6 +7,17 @@ std::string device_net_option(const ClusterConfig& config, std::string_view opti
     return key != nullptr ? key->text : std::string{};
 }
 
+DeviceTls device_tls(const ClusterConfig& config) {
+    std::string tls = device_net_option(config, "tls");
+    for (char& letter : tls) {
+        letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+    }
+    if (tls == "off" || tls == "no" || tls == "0") {
+        return DeviceTls::kOff;
+    }
+    return tls == "required" ? DeviceTls::kRequired : DeviceTls::kOn;
+}
+
 bool has_paused_device(const ClusterConfig& config) {
     return config.quorum.device.model.empty() && !device_net_option(config, "host").empty();
 }

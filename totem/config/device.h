@@ -14,6 +14,11 @@ namespace totem::config {
 // An option of quorum.device.net, such as "host". Empty if the file lacks it.
 [[nodiscard]] std::string device_net_option(const ClusterConfig& config, std::string_view option);
 
+// What `tls` says. corosync-qdevice takes "on" if the file lacks it, and needs certificates unless
+// it is off.
+enum class DeviceTls : std::uint8_t { kOff, kOn, kRequired };
+[[nodiscard]] DeviceTls device_tls(const ClusterConfig& config);
+
 // Whether the section names a qnetd host, and has no model.
 [[nodiscard]] bool has_paused_device(const ClusterConfig& config);
 

@@ -1,0 +1,271 @@
+#include "pvecm/change/device_repair.h"
+
+#include <algorithm>
+#include <deque>
+#include <ostream>
+#include <vector>
+
+#include "pvecm/change/device_section.h"
+#include "pvecm/change/node_sessions.h"
+#include "pvecm/change/observe.h"
+#include "pvecm/change/qdevice_tools.h"
+#include "pvecm/change/review.h"
+#include "pvecm/change/staged_change.h"
+#include "totem/config/device.h"
+#include "totem/core/quoting.h"
+#include "totem/process/wait_until.h"
+
+namespace pvecm {
+
+namespace {
+
+constexpr const char* kProcedureByHand =
+    ". Run 'pvecm qdevice remove', and set it up again if the number of nodes is even";
+
+bool gets_device_vote(const Member& member) {
+    return (member.flags & totemctl::kDeviceCastsVote) != 0;
+}
+
+bool device_votes_for_all(Context& context) {
+    const auto view = context.cluster.look();
+    return view && std::ranges::all_of(view->members, gets_device_vote);
+}
+
+// One run. A step that fails on one member does not keep the others from theirs, since each member
+// that is right makes the cluster safer.
+class DeviceRepair {
+  public:
+    using Error = std::optional<std::string>;
+
+    DeviceRepair(Context& context, std::ostream& steps, bool key_only,
+                 const std::optional<FreshJoin>& join)
+        : context_(context), steps_(steps), key_only_(key_only), join_(join) {}
+
+    [[nodiscard]] Error run() {
+        StagedChange change{context_, "qdevice repair"};
+        const auto cluster = ClusterNodes::read(context_);
+        auto draft = cluster ? ConfigChange::begin(context_) : totem::Unexpected{cluster.error()};
+        const auto seen =
+            draft ? observe(context_, cluster->config) : totem::Unexpected{draft.error()};
+        if (!seen) {
+            return seen.error();
+        }
+        const auto file = layout_of(context_, draft->text());
+        if (device_kind(draft->config()) == totem::config::DeviceKind::kNone) {
+            return "No QDevice configured! To add one: pvecm qdevice setup ADDRESS";
+        }
+        if (const auto why = why_device_is_manual(file)) {
+            return manual_device_text(*why) + kProcedureByHand;
+        }
+        // Without quorum there is no lock, and starting the daemons may bring quorum back.
+        if (change.lock_error() && seen->writable) {
+            return change.lock_error();
+        }
+        const auto request = plan_device_repair(file, draft->config().totem.config_version);
+        reach_members(*cluster);
+        share_certificates(draft->config());
+        if (request.to.device_votes != 0) {
+            check_packages();
+        }
+        note(change_file(change, *draft, request));
+        follow_file();
+        if (failures_.empty()) {
+            change.finish();
+            return std::nullopt;
+        }
+        return failures_ + "When that is mended, run: pvecm qdevice repair";
+    }
+
+  private:
+    struct Reached {
+        std::string name;
+        RemoteHost* session = nullptr;
+        bool has_package = false;
+        bool has_certificates = false;
+        bool has_vote = false;
+    };
+
+    void note(const Error& error) { failures_ += error ? *error + '\n' : ""; }
+
+    // None after a failure, which it notes.
+    std::optional<Message> call(RemoteHost& session, const char* step, Message request = {}) {
+        request.set("step", step);
+        Reply reply = session.call("qdevice", std::move(request), kDeviceStepTimeout);
+        note(reply ? Error{} : reply.error());
+        return reply ? std::optional{std::move(*reply)} : std::nullopt;
+    }
+
+    RemoteHost* log_in(const ClusterNodes& cluster, const totem::config::ResolvedNode& node) {
+        if (join_ && join_->member == node.id) {
+            return join_->session;
+        }
+        auto session = log_in_to_member(context_, cluster, node, {.key_only = key_only_});
+        note(session ? Error{} : session.error());
+        return session ? &sessions_.emplace_back(std::move(*session)) : nullptr;
+    }
+
+    void reach_members(const ClusterNodes& cluster) {
+        const auto view = context_.cluster.look();
+        for (const totem::config::ResolvedNode& node : cluster.nodes) {
+            const bool offline = std::ranges::count(cluster.offline, node.id) != 0;
+            RemoteHost* session = offline ? nullptr : log_in(cluster, node);
+            const auto state = session != nullptr ? call(*session, "inspect") : std::nullopt;
+            if (!state) {
+                continue;
+            }
+            const bool has_vote = view && std::ranges::any_of(view->members, [&](const auto& one) {
+                                      return one.id == node.id && gets_device_vote(one);
+                                  });
+            const bool is_new = join_ && &node == &cluster.nodes.front();
+            members_.push_back({label_of(node), session, state->has("package"),
+                                state->has("certificates") && (!is_new || has_vote), has_vote});
+        }
+    }
+
+    void share_certificates(const totem::config::ClusterConfig& config) {
+        // The vote proves that qnetd accepts that member's certificate.
+        const auto donor = std::ranges::max_element(members_, {}, [](const Reached& one) {
+            return std::pair{one.has_certificates, one.has_vote};
+        });
+        if (donor == members_.end() || !uses_tls(config) ||
+            std::ranges::all_of(members_, &Reached::has_certificates)) {
+            return;
+        }
+        if (!donor->has_certificates) {
+            note(
+                "no member that was reached has the QDevice's certificates. If they are lost, "
+                "make new ones: pvecm qdevice setup " +
+                totem::shell_word(device_net_option(config, "host")) + " -force");
+            return;
+        }
+        const auto files = call(*donor->session, "read-store");
+        for (Reached& member : members_) {
+            if (files && !member.has_certificates) {
+                step("copying the QDevice's certificates from " + donor->name + " to " +
+                     member.name);
+                member.has_certificates = call(*member.session, "write-store", *files).has_value();
+            }
+        }
+    }
+
+    void check_packages() {
+        for (const Reached& member : members_) {
+            if (!member.has_package) {
+                note(member.name + ": install the package corosync-qdevice there");
+            }
+        }
+    }
+
+    Error change_file(StagedChange& change, ConfigChange& draft,
+                      const reconfig::change::Request& request) {
+        const bool resumes = !request.written && request.to.device_votes != 0;
+        // A device that is expected but does not vote would keep `pvecm expected` from helping.
+        if (resumes && !failures_.empty()) {
+            return "The QDevice stays paused.";
+        }
+        if (!request.written) {
+            switch_device(draft, request.to);
+        }
+        Error error = change.plan(draft, {.request = request});
+        error = error || !resumes ? error : why_qnetd_is_silent(draft.config());
+        if (error && !request.written) {
+            return *error +
+                   (resumes ? "\nThe QDevice stays paused." : "\nThe QDevice is not paused yet.");
+        }
+        if (!error && !request.written) {
+            step(resumes ? "resuming the QDevice" : "pausing the QDevice");
+        }
+        return error ? error : change.run();
+    }
+
+    // The file that this node has installed decides, as it would at a boot.
+    void follow_file() {
+        const auto config = installed_config(context_);
+        if (!config) {
+            note(config.error());
+            return;
+        }
+        const bool paused = config->quorum.device.model.empty();
+        for (const Reached& member : members_) {
+            if (member.has_package && (paused || member.has_certificates || !uses_tls(*config))) {
+                call(*member.session, paused ? "stop" : "start");
+            }
+        }
+        if (failures_.empty() && !paused && !device_votes_for_all(context_)) {
+            const Error silent = why_qnetd_is_silent(*config);
+            note(silent ? silent : await_device_votes(context_, qnetd_at({}, *config).port));
+        }
+        if (failures_.empty()) {
+            step(result_text(*config));
+        }
+    }
+
+    static std::string result_text(const totem::config::ClusterConfig& config) {
+        if (config.quorum.device.model.empty()) {
+            return "The QDevice is paused, because " + std::to_string(config.nodes.size()) +
+                   " nodes need no deciding vote.";
+        }
+        return config.nodes.size() == 1
+                   ? "The QDevice votes, and this node needs that vote for quorum. Add a node, or "
+                     "run: pvecm qdevice remove"
+                   : "The QDevice votes for all nodes that are online.";
+    }
+
+    static bool uses_tls(const totem::config::ClusterConfig& config) {
+        return device_tls(config) != totem::config::DeviceTls::kOff;
+    }
+
+    static Error why_qnetd_is_silent(const totem::config::ClusterConfig& config) {
+        const QnetdAddress qnetd = qnetd_at(device_net_option(config, "host"), config);
+        const Error why = check_qnetd_answers(qnetd);
+        return why ? "cannot reach qnetd on " + totem::printable_text(qnetd.host) + ": " + *why
+                   : why;
+    }
+
+    void step(const std::string& line) { steps_ << line << '\n' << std::flush; }
+
+    Context& context_;
+    std::ostream& steps_;
+    bool key_only_;
+    std::optional<FreshJoin> join_;
+    std::deque<RemoteHost> sessions_;
+    std::vector<Reached> members_;
+    std::string failures_;  // lines
+};
+
+}  // namespace
+
+std::optional<std::string> repair_device(Context& context, std::ostream& steps) {
+    return DeviceRepair(context, steps, false, {}).run();
+}
+
+void fit_device_to_nodes(Context& context, std::ostream& steps,
+                         const std::optional<FreshJoin>& join) {
+    const auto text = read_text(context.shared_config_path);
+    if (!text) {
+        context.err << text.error()
+                    << "\nIf the cluster has a quorum device, run: pvecm qdevice repair\n";
+        return;
+    }
+    const auto file = layout_of(context, *text);
+    const auto why = why_device_is_manual(file);
+    if (!why) {
+        if (const auto error = DeviceRepair(context, steps, true, join).run()) {
+            context.err << "the node list is changed, but the QDevice is not ready for it:\n"
+                        << *error << '\n';
+        }
+    } else if (reconfig::change::needs_device_by_hand(file)) {
+        context.err << manual_device_text(*why) << kProcedureByHand << '\n';
+    }
+}
+
+std::optional<std::string> await_device_votes(Context& context, const std::string& port) {
+    if (totem::process::wait_until([&] { return device_votes_for_all(context); },
+                                   std::chrono::seconds{30})) {
+        return std::nullopt;
+    }
+    return "The QDevice is configured, but does not vote for every node. Check that TCP port " +
+           totem::printable_text(port) + " is open; corosync-qdevice-tool -s has details";
+}
+
+}  // namespace pvecm

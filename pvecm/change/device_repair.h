@@ -1,0 +1,33 @@
+// `pvecm qdevice repair`, with which `add` and `delnode` end. It gives the members the device's
+// certificates, pauses or resumes the device as reconfig/change/device_upkeep.h decides, and starts
+// or stops their corosync-qdevice. It stores no progress, and never logs in to qnetd's host.
+#pragma once
+
+#include <iosfwd>
+#include <optional>
+#include <string>
+
+#include "pvecm/command.h"
+#include "pvecm/remote/remote_host.h"
+
+namespace pvecm {
+
+// Of a node that has just joined. Any certificates that it has are another cluster's.
+struct FreshJoin {
+    totem::NodeId member = totem::kNoNode;  // the node that it is still logged in to, if any
+    RemoteHost* session = nullptr;
+};
+
+// Prints a line for each change, and the result. Returns the error.
+[[nodiscard]] std::optional<std::string> repair_device(Context& context, std::ostream& steps);
+
+// The same after the node list has changed, if the cluster has a device. ssh asks nothing. Since
+// the command has done its job by then, what is left to do is only a warning.
+void fit_device_to_nodes(Context& context, std::ostream& steps,
+                         const std::optional<FreshJoin>& join = {});
+
+// Waits until the device votes for every member. Returns the error.
+[[nodiscard]] std::optional<std::string> await_device_votes(Context& context,
+                                                            const std::string& port);
+
+}  // namespace pvecm
