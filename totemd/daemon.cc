@@ -345,6 +345,11 @@ void Daemon::before_effects() {
     for (const group::ConnectionId connection : services_.cmap_door().take_overwhelmed()) {
         server_.lose(connection);
     }
+    for (const group::ConnectionId connection : services_.take_dismissed_devices()) {
+        say(Severity::kNotice, "VOTEQ",
+            "This node was removed, so its quorum device is disconnected and cannot register");
+        server_.lose(connection);
+    }
 }
 
 void Daemon::watch_counters() {

@@ -67,6 +67,19 @@ reconfig::rejoin::Setup setup_of(const Configuration& configuration, const HostF
     return setup;
 }
 
+std::optional<votequorum::Removal> removal_of(const reconfig::rejoin::Reconciler& core) {
+    const auto problem = core.problem();
+    if (!problem || problem->kind != reconfig::rejoin::Notice::Kind::kRemoved) {
+        return std::nullopt;
+    }
+    const auto peer = core.peers().find(problem->node);
+    if (peer == core.peers().end() || !peer->second.standing) {
+        return std::nullopt;
+    }
+    const reconfig::rejoin::Standing& theirs = *peer->second.standing;
+    return votequorum::Removal{theirs.is_confirmed(), !theirs.forks.empty(), theirs.has_device()};
+}
+
 }  // namespace
 
 RejoinAgent::RejoinAgent(const Parts& parts, OnInstalled on_installed)
@@ -229,6 +242,7 @@ void RejoinAgent::step(reconfig::rejoin::Effects effects) {
     const auto ring =
         reconfig::rejoin::ring_state_of(core_.setup(), parts_.services.ring_services());
     const Instant next = executor_.step(now(), ring, std::move(effects));
+    parts_.services.set_removal(removal_of(core_));
     parts_.diagnosis.on_config_problem(core_);
     if (const std::uint64_t version = core_.origin().replaced; version != 0) {
         parts_.diagnosis.on_replaced_edit(core_, facts.removed_copy != version);

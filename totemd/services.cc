@@ -192,6 +192,9 @@ class Services::HostDoor final : public group::Door {
         if (std::exchange(s.former_due_, false)) {
             s.voting_->service.set_former_votes(s.former_votes_, out);
         }
+        if (std::exchange(s.removal_due_, false)) {
+            s.voting_->service.set_removal(s.removal_, out);
+        }
         if (std::exchange(s.reset_due_, false)) {
             s.voting_->service.expect_listed_votes(out);
         }
@@ -397,7 +400,7 @@ bool Services::state_asked_for() { return std::exchange(watcher_->state_asked_fo
 
 bool Services::owes_step() const {
     return map_.owes_events() || new_options_ || watcher_->cancel_wait_for_all || counters_due_ ||
-           reset_due_ || former_due_ || pmxcfs_.owes_step();
+           reset_due_ || former_due_ || removal_due_ || pmxcfs_.owes_step();
 }
 
 void Services::reload(const Configuration* fresh, std::uint32_t error, bool requested) {

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "reconfig/rejoin/ring_state.h"
@@ -106,6 +107,14 @@ class Services {
         former_votes_ = std::move(table);
         former_due_ = votes();
     }
+    // Takes a HostReply step, if it is news.
+    void set_removal(const std::optional<votequorum::Removal>& removal) {
+        removal_due_ = (std::exchange(removal_, removal) != removal && votes()) || removal_due_;
+    }
+    // See VotequorumDoor::take_dismissed().
+    [[nodiscard]] std::vector<group::ConnectionId> take_dismissed_devices() {
+        return voting_ ? voting_->door.take_dismissed() : std::vector<group::ConnectionId>{};
+    }
     void change_key(group::KeyName key) { new_key_ = key; }
     [[nodiscard]] group::KeyRotation::Keys keys() const { return cfg_.keys(); }
 
@@ -158,6 +167,8 @@ class Services {
     std::optional<votequorum::FormerVotes::Table> former_votes_;
     bool former_due_ = false;  // likewise
     bool leave_due_ = false;   // likewise
+    std::optional<votequorum::Removal> removal_;
+    bool removal_due_ = false;  // likewise
 };
 
 }  // namespace totem::daemon

@@ -391,6 +391,18 @@ TEST_F(DoorsTest, DeviceWhoseClientLeftIsNotAnswered) {
     EXPECT_EQ(ask(votes, kB, device(5)).at(0).error(), kOk);
 }
 
+TEST_F(DoorsTest, DeviceOfARemovedNodeIsDisconnectedWhileItRegisters) {
+    constexpr std::uint32_t kAccess = 11;
+    EXPECT_TRUE(ask(votes, kB, device(5)).empty());
+    node().votes.set_removal(votequorum::Removal{.confirmed = true}, node().out);
+    cluster.settle(ids({1, 2, 3}));
+    EXPECT_TRUE(take(node()).empty());
+    EXPECT_FALSE(node().votes.device().registered());
+    EXPECT_EQ(votes.take_dismissed(), std::vector{kB});
+    EXPECT_TRUE(votes.take_dismissed().empty());
+    one(votes, device(5), 0, kAccess, 24);
+}
+
 TEST_F(DoorsTest, DeviceInInfoAndEvents) {
     const auto all = ids({1, 2, 3});
     votequorum::Options options = node().votes.ballot().options();

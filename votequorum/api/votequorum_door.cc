@@ -72,6 +72,8 @@ CsError error_of(DeviceAnswer answer) {
             return CsError::kExist;
         case DeviceAnswer::kBusy:
             return CsError::kTryAgain;
+        case DeviceAnswer::kRemoved:
+            return CsError::kAccess;
         case DeviceAnswer::kDone:
         case DeviceAnswer::kLater:
         case DeviceAnswer::kNoRoom:
@@ -180,6 +182,15 @@ void VotequorumDoor::on_device_registered(bool accepted, Outbox& out) {
         out.send(
             bare_reply(*registering_, kReplyStatus, accepted ? CsError::kOk : CsError::kExist));
         registering_.reset();
+    }
+}
+
+void VotequorumDoor::on_device_dismissed() {
+    registering_.reset();
+    for (const auto& [connection, client] : clients_) {
+        if (client.is_device) {
+            dismissed_.push_back(connection);
+        }
     }
 }
 

@@ -11,6 +11,8 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <utility>
+#include <vector>
 
 #include "totem/group/service.h"
 #include "votequorum/core/service.h"
@@ -37,6 +39,12 @@ class VotequorumDoor final : public totem::group::Door, private VoteListener {
                                   std::span<const std::byte> request,
                                   totem::group::Outbox& out) override;
 
+    // The connections of a device whose node was removed, which the host is to close.
+    // corosync-qdevice then ends, even while it only waits for its arbiter. Cleared by the call.
+    [[nodiscard]] std::vector<totem::group::ConnectionId> take_dismissed() {
+        return std::exchange(dismissed_, {});
+    }
+
   private:
     struct Client {
         std::uint64_t context = 0;  // the client's own, returned in events
@@ -50,6 +58,7 @@ class VotequorumDoor final : public totem::group::Door, private VoteListener {
     void on_votes(totem::group::Outbox& out) override;
     void on_expected(std::uint32_t expected, totem::group::Outbox& out) override;
     void on_device_registered(bool accepted, totem::group::Outbox& out) override;
+    void on_device_dismissed() override;
 
     [[nodiscard]] totem::group::ClientMessage get_info(totem::group::ConnectionId connection,
                                                        totem::NodeId node,
@@ -73,6 +82,7 @@ class VotequorumDoor final : public totem::group::Door, private VoteListener {
     std::map<totem::group::ConnectionId, Client> clients_;
     // Waits for the answer to its registration.
     std::optional<totem::group::ConnectionId> registering_;
+    std::vector<totem::group::ConnectionId> dismissed_;
 };
 
 }  // namespace votequorum

@@ -9,6 +9,9 @@ namespace votequorum {
 using totem::Instant;
 
 DeviceAnswer Device::may_register(std::string_view name) const {
+    if (dismissed_) {
+        return DeviceAnswer::kRemoved;
+    }
     if (registered_) {
         return name == name_ ? DeviceAnswer::kDone : DeviceAnswer::kTaken;
     }
@@ -28,6 +31,12 @@ void Device::unregister() {
     if (master_wins_) {
         master_wins_ = false;
     }
+}
+
+void Device::dismiss() {
+    unregister();
+    asked_.reset();
+    dismissed_ = true;
 }
 
 void Device::hear(bool votes, Instant now) {
@@ -82,7 +91,7 @@ std::uint32_t Device::flags() const {
 
 void Device::hash(totem::group::StateHash& hasher) const {
     hasher.add(name_).add(asked_ ? 1U : 0U).add(asked_.value_or(""));
-    hasher.add(std::uint64_t{flags()}).add(awaited_ ? 1U : 0U);
+    hasher.add(std::uint64_t{flags()}).add((awaited_ ? 1U : 0U) | (dismissed_ ? 2U : 0U));
     hasher.add(deadline_ ? static_cast<std::uint64_t>(deadline_->time_since_epoch().count()) : 0);
 }
 

@@ -30,6 +30,22 @@ enum class DeviceAnswer : std::uint8_t {
     kOtherRing,      // a poll that was meant for another ring
     kTaken,          // registration: another name is registered
     kBusy,           // registration: one is under way
+    kRemoved,        // registration: this node was removed from the cluster
+};
+
+// What the host knows of a later corosync.conf that has removed this node.
+struct Removal {
+    bool confirmed = false;   // a majority of the votes before it has stored it
+    bool forked = false;      // it, or a file before it, was forced without this node's side
+    bool has_device = false;  // which may ask the same arbiter
+
+    // corosync-qnetd decides nothing while its clients' node lists differ, so a removed node must
+    // leave it. A file that may still lose against this node's is no reason: one that is not
+    // confirmed, or that of a side which has gone on alone and does not need the arbiter.
+    [[nodiscard]] constexpr bool dismisses_device() const {
+        return confirmed && (!forked || has_device);
+    }
+    friend constexpr bool operator==(const Removal&, const Removal&) = default;
 };
 
 class Device {
@@ -50,6 +66,11 @@ class Device {
     void unregister();
     void let_master_win(bool allow) { master_wins_ = allow; }
     void hear(bool votes, totem::Instant now);
+
+    // Ends the registration and one that is under way, and refuses new ones until readmit().
+    void dismiss();
+    void readmit() { dismissed_ = false; }
+    [[nodiscard]] bool dismissed() const noexcept { return dismissed_; }
 
     // ---- messages in total order --------------------------------------------------------------
     // A registration of this node or of another one. What it means for the client that asked here:
@@ -83,6 +104,7 @@ class Device {
     std::string name_;
     std::optional<std::string> asked_;  // a registration that is under way
     bool registered_ = false;
+    bool dismissed_ = false;
     bool alive_ = false;
     bool votes_ = false;
     std::optional<bool> master_wins_;

@@ -62,6 +62,8 @@ class VoteListener {
     virtual void on_expected(std::uint32_t expected, totem::group::Outbox& out) = 0;
     // What became of the registration that was answered with kLater.
     virtual void on_device_registered(bool accepted, totem::group::Outbox& out) = 0;
+    // This node was removed, and the device's client must end. It may never ask again by itself.
+    virtual void on_device_dismissed() = 0;
 };
 
 // What became of an administrator's command. kNoRoom: nothing happened, ask again.
@@ -138,6 +140,8 @@ class VoteQuorum final : public totem::group::Service {
     // Whether the side for which it votes is quorate however many votes it has.
     [[nodiscard]] DeviceAnswer let_device_win(const std::string& name, bool allow,
                                               totem::group::Outbox& out);
+    // Absent while the host knows of no removal of this node. See Removal::dismisses_device().
+    void set_removal(const std::optional<Removal>& removal, totem::group::Outbox& out);
 
     // ---- state --------------------------------------------------------------------------------
     [[nodiscard]] const Device& device() const noexcept { return device_; }

@@ -65,6 +65,24 @@ DeviceAnswer VoteQuorum::let_device_win(const std::string& name, bool allow, Out
     return answer;
 }
 
+void VoteQuorum::set_removal(const std::optional<Removal>& removal, Outbox& out) {
+    if (!removal || !removal->dismisses_device()) {
+        device_.readmit();
+        return;
+    }
+    if (device_.dismissed()) {
+        return;
+    }
+    if (device_.registered()) {
+        unregistered_due_ = device_.name();
+    }
+    device_.dismiss();
+    heed_device(out);
+    if (listener_ != nullptr) {
+        listener_->on_device_dismissed();
+    }
+}
+
 // What it takes back is gone at once; what it gives counts when the ring has settled.
 void VoteQuorum::heed_device(Outbox& out) {
     ballot_.set_device(device_.flags());
