@@ -79,12 +79,17 @@ class StateOf98900dc7(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_98900dc7", 37
 
 
+@harness.long_only  # the later releases store the same formats
 class StateOf07e6ad37(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_07e6ad37", 37
 
 
 class StateOf7aa95a39(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_7aa95a39", 29
+
+
+class StateOf9979f30b(StateOf905b27dc):
+    FIXTURE, VERSION = DATA + "/release_9979f30b", 29
 
 
 if __name__ == "__main__":
