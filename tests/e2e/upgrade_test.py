@@ -309,5 +309,13 @@ class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
         self.there_and_back()
 
 
+class UnderProxmoxLoadFrom9979f30b(UnderProxmoxLoadFrom7aa95a39):
+    RELEASE = "9979f30b"
+
+
+class TwoNodesAndADeviceFrom9979f30b(TwoNodesAndADeviceFrom7aa95a39):
+    RELEASE = "9979f30b"
+
+
 if __name__ == "__main__":
     unittest.main()
