@@ -86,7 +86,7 @@ class Survivors {
         Survivors rest = *this;
         std::ranges::sort(rest.members_, {}, [&](const Member& member) {
             return std::tuple(for_writes && member.replica, member.votes,
-                              member.id == votes_.tie_break, member.device == Device::kVotes);
+                              member.device == Device::kVotes, member.id == votes_.tie_break);
         });
         std::int64_t count = 0;
         for (; !rest.members_.empty(); ++count) {
