@@ -26,6 +26,7 @@ void check_config(const Facts& facts, Findings& found);
 void check_maintenance(const Facts& facts, Findings& found);
 // Needs a running ring daemon.
 void check_quorum(const Facts& facts, Findings& found);
+void check_device(const Facts& facts, Findings& found);
 void check_sleep(const Facts& facts, Findings& found);
 void check_pmxcfs(const Facts& facts, Findings& found);
 void check_files(const Facts& facts, Findings& found);
@@ -69,6 +70,13 @@ void list_reports(const Facts& facts, Findings& found);
 // Nodes and networks may come and go, so only what both have counts.
 [[nodiscard]] std::vector<Reading> changed_settings(const Settings& before, const Settings& after);
 [[nodiscard]] bool only_key_differs(const Settings& before, const Settings& after);
+// Whether `pvecm qdevice repair` exists here, and accepts this cluster's device.
+[[nodiscard]] bool can_repair_device(const Facts& facts);
+// Whether corosync-qdevice is down on this node, and a repair would pause the device instead of
+// starting it.
+[[nodiscard]] bool device_daemon_is_unneeded(const Facts& facts);
+// A warning, if corosync-qdevice would find no certificates at its next start on this node.
+void check_device_certificates(const Facts& facts, Findings& found);
 // Whether no problem with the trait kOwnFault names this node.
 [[nodiscard]] bool passes_own_checks(const Facts& facts, const Findings& found);
 

@@ -34,6 +34,7 @@ struct NodeFacts {
     bool keeper = false;  // it has extra votes while others sleep
     // Of a member: by how much `votes` exceeds what this node's corosync.conf gives it.
     std::int64_t unlisted_votes = 0;
+    std::string name{};  // in the node list
 };
 
 // Sums include the quorum device.
@@ -59,6 +60,17 @@ struct VoteFacts {
     [[nodiscard]] bool returns_by_itself() const {
         return counted && (suspended || (present >= needed && !waiting_for_all));
     }
+};
+
+// The quorum device as it is configured. reconfig/change/device_upkeep.h has the rule for pausing
+// it.
+struct DeviceFacts {
+    bool paused = false;
+    bool ffsplit = false;
+    bool follows_rule = false;  // `pvecm qdevice repair` accepts the votes and the algorithm
+    bool should_vote = false;   // by the number of nodes
+    // It is not paused and uses TLS, and this host lacks the certificates.
+    bool lacks_certificates = false;
 };
 
 // The nodes that run pmxcfs, as one cfsd knows them.
@@ -151,6 +163,7 @@ struct Facts {
     std::vector<LockFacts> locks{};
     bool pmxcfs_denied = false;  // by this node's totemd
     HostFacts host{};
+    DeviceFacts device{};
 
     template <typename Predicate>
     [[nodiscard]] Nodes where(Predicate wanted) const {

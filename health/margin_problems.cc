@@ -84,12 +84,12 @@ void check_measured(const Facts& facts, const Stamped<Margin>& margin, Findings&
         }
         finding.cause = Cause::kRetransmits;
         finding.variant = margin.gauge.text;
-    } else if (margin.gauge == Gauge::kDevice) {
+    } else if (margin.gauge == Gauge::kDevice && !facts.device.paused) {
         finding =
             repeated({.cause = Cause::kDeviceNoVote, .nodes = {facts.self}, .variant = "repeated"},
                      margin.lost_votes.value_or(0), margin.ago.value_or(0));
     } else if (margin.gauge != Gauge::kRotation) {
-        return;  // of a newer totemd
+        return;  // of a paused device, or of a newer totemd
     }
     // A gap that lasts is listed under its cause.
     if (margin.ago && (finding.cause != Cause::kLongGap || facts.votes.quorate)) {

@@ -1,46 +1,24 @@
-// Quorum, the quorum device, and expected votes that differ from the configured ones.
+// Quorum, and expected votes that differ from the configured ones.
 #include <array>
 
 #include "health/checks.h"
-#include "totem/core/quoting.h"
 
 namespace health {
 
 namespace {
 
-// It needs all nodes.
-std::vector<Step> new_certificates(const Facts& facts) {
-    const std::string& host = facts.votes.device_host;
-    if (!facts.has_pvecm || host.empty() || !facts.absent().empty()) {
-        return {};
+// No missing node is to blame if there is none, or if the device's vote would be enough and another
+// member has it.
+bool lacks_only_device(const Facts& facts) {
+    const VoteFacts& votes = facts.votes;
+    const NodeFacts* self = facts.find(facts.self);
+    if (self == nullptr || self->device == Device::kNone || self->device == Device::kVotes ||
+        votes.present + votes.device < votes.needed) {
+        return false;
     }
-    return {{facts.self, "pvecm qdevice setup " + totem::shell_word(host) + " -force"}};
-}
-
-// In a split the device votes for one side only, and then qnetd works.
-void check_device(const Facts& facts, Findings& found) {
-    for (const NodeFacts& node : facts.nodes) {
-        if (node.device == Device::kDown) {
-            merge(found, {.cause = Cause::kDeviceDown,
-                          .nodes = {node.id},
-                          .otherwise = new_certificates(facts)});
-        }
-    }
-    Finding no_vote{.cause = Cause::kDeviceNoVote,
-                    .detail = facts.votes.device_host,
-                    .otherwise = new_certificates(facts)};
-    for (const NodeFacts& node : facts.nodes) {
-        if (node.device == Device::kNoVote) {
-            no_vote.nodes.push_back(node.id);
-        }
-    }
-    const bool reached = std::ranges::count(facts.nodes, Device::kVotes, &NodeFacts::device) != 0;
-    if (!reached && !facts.votes.device_host.empty()) {
-        no_vote.remedy = {{kNoNode, "systemctl start corosync-qnetd", facts.votes.device_host}};
-    }
-    if (!no_vote.nodes.empty()) {
-        found.push_back(no_vote);
-    }
+    return facts.absent().empty() ||
+           (device_daemon_is_unneeded(facts) &&
+            std::ranges::count(facts.nodes, Device::kVotes, &NodeFacts::device) != 0);
 }
 
 // The votes of a device stay expected while it does not vote. Without our pvecm, no command removes
@@ -172,6 +150,8 @@ void check_quorum(const Facts& facts, Findings& found) {
             finding.variant = facts.votes.suspended ? "suspended" : "forming";
         } else if (facts.votes.present == 0 && missing_may_be_off(facts, found)) {
             finding.variant = "no-votes";
+        } else if (lacks_only_device(facts) && facts.votes.expected <= facts.votes.listed) {
+            finding.variant = "device";
         } else if (missing_may_be_off(facts, found)) {
             name_nodes_to_start(facts, finding);
             finding.remedy = {override_step(facts)};

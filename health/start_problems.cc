@@ -96,6 +96,9 @@ Findings reboot_obstacles(const Facts& facts) {
                          .readings = readings});
     };
     for (const DaemonFacts& daemon : host.daemons) {
+        if (daemon.program == "corosync-qdevice" && device_daemon_is_unneeded(facts)) {
+            continue;
+        }
         if (!daemon.objection.empty() || daemon.check_hung) {
             add(daemon.check_hung ? "hung" : "start", daemon.program, {{.text = daemon.objection}});
         }
@@ -116,6 +119,7 @@ Findings reboot_obstacles(const Facts& facts) {
         host.name_at_boot != host.listed_name && host.mount.has_nodes) {
         add("name", host.name_at_boot, {});
     }
+    check_device_certificates(facts, found);
     return found;
 }
 

@@ -15,6 +15,8 @@ using totem::config::Difference;
 std::string report_json(const ConfigReport& report) {
     using Json = nlohmann::ordered_json;
     constexpr std::array<const char*, 3> kStates{"applied", "not-applied", "offline"};
+    // By Difference::Effect.
+    const std::array<Json, 3> daemons{Json(), Json("totemd"), Json("corosync-qdevice")};
     const auto located = [](const auto& list) {
         Json array = Json::array();
         for (const auto& one : list) {
@@ -28,6 +30,7 @@ std::string report_json(const ConfigReport& report) {
               {"compared", report.review.compared},
               {"changes", Json::array()},
               {"reload_refused", report.review.comparison.refusals},
+              {"device_note", report.review.device_note},
               {"version", report.version == 0 ? Json() : Json(report.version)},
               {"nodes", Json::array()}};
     for (const Difference& one : report.review.comparison.differences) {
@@ -35,7 +38,8 @@ std::string report_json(const ConfigReport& report) {
             {{"subject", one.subject},
              {"before", or_null(one.before)},
              {"after", or_null(one.after)},
-             {"effect", one.effect == Difference::Effect::kLive ? "live" : "restart"}});
+             {"effect", one.effect == Difference::Effect::kLive ? "live" : "restart"},
+             {"daemon", daemons.at(static_cast<std::size_t>(one.effect))}});
     }
     for (const NodeUptake& node : report.nodes) {
         json["nodes"].push_back({{"name", node.name},
@@ -96,6 +100,13 @@ std::string report_text(const ConfigReport& report, bool json) {
     }
     for (const NodeUptake& node : report.nodes) {
         text += uptake_line(node);
+    }
+    if (report.review.needs_device_restart()) {
+        text +=
+            "corosync-qdevice reads its settings only at its start. Until it is restarted, its "
+            "vote "
+            "may come and go, so keep all nodes running.\nOnce the file is applied, run on each "
+            "node in turn: systemctl restart corosync-qdevice\n";
     }
     return text;
 }

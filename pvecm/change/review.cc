@@ -7,7 +7,10 @@
 
 #include "pvecm/change/running_config.h"
 #include "pvecm/remote/message.h"
+#include "totem/config/device.h"
 #include "totem/core/quoting.h"
+#include "totemctl/health/host_file.h"
+#include "totemctl/health/status_blocks.h"
 
 namespace pvecm {
 
@@ -55,7 +58,19 @@ std::int64_t votes_moved(const config::ResolvedConfig& from, const config::Resol
     return moved;
 }
 
+std::string device_note_of(const config::Verdict& file) {
+    return file.config
+               ? totemctl::health::paused_device_note(totemctl::health::device_in(*file.config),
+                                                      device_net_option(*file.config, "host"))
+               : "";
+}
+
 }  // namespace
+
+bool ConfigReview::needs_device_restart() const {
+    return std::ranges::count(comparison.differences, config::Difference::Effect::kDeviceRestart,
+                              &config::Difference::effect) != 0;
+}
 
 bool ConfigReview::needs_restart() const {
     return std::ranges::count(comparison.differences, config::Difference::Effect::kRestart,
@@ -73,7 +88,7 @@ ConfigReview review_config(Context& context, const std::string& text,
         verdict.warnings.push_back({problem.file, problem.line,
                                     "the installed file has this problem too: " + problem.text});
     }
-    ConfigReview review{verdict.problems, verdict.warnings, false, {}};
+    ConfigReview review{verdict.problems, verdict.warnings, false, {}, device_note_of(verdict)};
     const config::Verdict running = examine_running(context, review);
     if (!review.problems.empty() || !verdict.config || !running.config) {
         return review;
@@ -101,7 +116,7 @@ ConfigReview review_config(Context& context, const std::string& text,
 ConfigReview review_for_restart(Context& context, const std::string& text,
                                 const std::string& file_name) {
     const config::Verdict verdict = examine_successor(context, {}, text, file_name);
-    ConfigReview review{verdict.problems, verdict.warnings, false, {}};
+    ConfigReview review{verdict.problems, verdict.warnings, false, {}, device_note_of(verdict)};
     const config::Verdict running = examine_running(context, review);
     review.compared = verdict.config && running.config;
     if (review.compared) {

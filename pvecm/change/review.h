@@ -16,8 +16,10 @@ struct ConfigReview {
     std::vector<totem::config::Warning> warnings;
     bool compared = false;  // false: there are problems, or no usable file to compare with
     totem::config::Comparison comparison;
+    std::string device_note{};  // that the file's quorum device is paused, and why
 
-    [[nodiscard]] bool needs_restart() const;
+    [[nodiscard]] bool needs_restart() const;  // of the ring daemon
+    [[nodiscard]] bool needs_device_restart() const;
 };
 
 // Compares `text` with the configuration that this node runs.

@@ -46,7 +46,9 @@ int run_config_check(Context& context, const Values& values) {
         const auto* const key = file ? file->find("quorum.files_follow_quorum") : nullptr;
         const auto setting = totem::host::follow_quorum(
             key != nullptr ? std::optional(key->text == "yes") : std::nullopt);
-        context.out << follow_quorum_line(setting.on, setting.why) << check_verdict(report.review)
+        const std::string& paused = report.review.device_note;
+        context.out << paused << (paused.empty() ? "" : "\n")
+                    << follow_quorum_line(setting.on, setting.why) << check_verdict(report.review)
                     << '\n';
     }
     return kDone;

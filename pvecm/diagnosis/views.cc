@@ -10,6 +10,7 @@
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/files_text.h"
 #include "totemctl/health/sentences.h"
+#include "totemctl/health/status_blocks.h"
 
 namespace pvecm {
 
@@ -246,6 +247,13 @@ bool concerns_links(const health::Finding& finding) {
     return std::ranges::count(kCauses, finding.cause) != 0;
 }
 
+bool concerns_device(const health::Finding& finding) {
+    using health::Cause;
+    constexpr std::array kCauses{Cause::kDeviceDown, Cause::kDeviceNoVote, Cause::kDevicePaused,
+                                 Cause::kDeviceCertificates};
+    return std::ranges::count(kCauses, finding.cause) != 0;
+}
+
 std::string device_cell(health::Device device) {
     switch (device) {
         case health::Device::kVotes:
@@ -332,6 +340,11 @@ ScreenLines device_view(const Snapshot& snapshot) {
         return {{"This cluster has no quorum device. To add one: pvecm qdevice setup ADDRESS"}};
     }
     const Sentences say(snapshot);
+    if (snapshot.facts.device.paused) {
+        ScreenLines lines{{totemctl::health::paused_device_note(snapshot)}, {say.quorum()}};
+        add_remedies(lines, say, lasting(snapshot, concerns_device));
+        return lines;
+    }
     const std::string place = votes.device_host.empty()
                                   ? ""
                                   : " at " + totemctl::health::printable_path(votes.device_host);
@@ -347,10 +360,7 @@ ScreenLines device_view(const Snapshot& snapshot) {
                         fine ? Tone::kPlain : Tone::kTrouble});
     }
     std::ranges::copy(aligned(rows), std::back_inserter(lines));
-    add_remedies(lines, say, lasting(snapshot, [](const health::Finding& finding) {
-                     return finding.cause == health::Cause::kDeviceDown ||
-                            finding.cause == health::Cause::kDeviceNoVote;
-                 }));
+    add_remedies(lines, say, lasting(snapshot, concerns_device));
     return lines;
 }
 

@@ -72,6 +72,9 @@ TEST(Repeats, AQuorumDeviceThatComesAndGoes) {
     }
     EXPECT_EQ(at(100, false), "qdevice_no_vote/repeated 1");
     EXPECT_EQ(at(120, true), "qdevice_no_vote/repeated 1");
+    facts.device.paused = true;
+    EXPECT_EQ(at(130, true), "");
+    facts.device.paused = false;
     EXPECT_EQ(at(200, true), "past qdevice_no_vote/repeated 1");
     EXPECT_EQ(at(700, true), "");
 }

@@ -65,6 +65,12 @@ std::optional<std::string> value_in(const Settings& settings, const std::string&
     return found == settings.end() ? std::nullopt : std::optional{found->second};
 }
 
+// Of its own section, corosync-qdevice reads only the heuristics again at a reload.
+bool device_reads_only_at_start(std::string_view key) {
+    return key == "quorum.device.timeout" || key == "quorum.device.sync_timeout" ||
+           key.starts_with("quorum.device.net.");
+}
+
 }  // namespace
 
 std::string node_label(const NodeConfig& node) {
@@ -82,9 +88,15 @@ Comparison compare_configs(const RunningConfig& running, const ClusterConfig& wa
     const Settings before = settings_of(running.cluster, wanted);
     const Settings after = settings_of(wanted, running.cluster);
     const Settings reloaded = settings_of(plan.next.cluster, running.cluster);
-    const auto effect = [&](bool live) {
-        return live && comparison.refusals.empty() ? Difference::Effect::kLive
-                                                   : Difference::Effect::kRestart;
+    const bool device_keeps_running =
+        !running.cluster.quorum.device.model.empty() && !wanted.quorum.device.model.empty();
+    const auto effect = [&](std::string_view subject, bool is_reloaded) {
+        if (!is_reloaded || !comparison.refusals.empty()) {
+            return Difference::Effect::kRestart;
+        }
+        return device_keeps_running && device_reads_only_at_start(subject)
+                   ? Difference::Effect::kDeviceRestart
+                   : Difference::Effect::kLive;
     };
     Settings subjects = before;
     subjects.insert(after.begin(), after.end());
@@ -92,12 +104,14 @@ Comparison compare_configs(const RunningConfig& running, const ClusterConfig& wa
         const std::string& subject = entry.first;
         const auto value = value_in(after, subject);
         if (value != value_in(before, subject)) {
-            comparison.differences.push_back({subject, value_in(before, subject), value,
-                                              effect(value == value_in(reloaded, subject))});
+            comparison.differences.push_back(
+                {subject, value_in(before, subject), value,
+                 effect(subject, value == value_in(reloaded, subject))});
         }
     }
     if (running.cluster.totem.key != wanted.totem.key) {
-        comparison.differences.push_back({"totem.key", "(hidden)", "(hidden)", effect(true)});
+        comparison.differences.push_back(
+            {"totem.key", "(hidden)", "(hidden)", effect("totem.key", true)});
     }
     return comparison;
 }

@@ -12,7 +12,11 @@
 namespace totem::config {
 
 struct Difference {
-    enum class Effect : std::uint8_t { kLive, kRestart };
+    enum class Effect : std::uint8_t {
+        kLive,
+        kRestart,        // of the ring daemon
+        kDeviceRestart,  // the reload takes it, but corosync-qdevice reads it only at its start
+    };
 
     std::string subject;                // "totem.token", "node pve2: ring1_addr", "node pve3"
     std::optional<std::string> before;  // absent: it is added

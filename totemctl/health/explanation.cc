@@ -194,8 +194,9 @@ std::string explanation_text(const Snapshot& snapshot, std::size_t count) {
     const bool full =
         snapshot.files.writable && has(snapshot.health.problems, ::health::Cause::kFilesFull);
     const std::string files = full ? "/etc/pve is full." : files_sentence(snapshot.files);
-    for (const std::string& line : {say.quorum(), files, timers_note(snapshot),
-                                    records_note(snapshot), votes_note(snapshot)}) {
+    for (const std::string& line :
+         {say.quorum(), files, timers_note(snapshot), records_note(snapshot), votes_note(snapshot),
+          paused_device_note(snapshot)}) {
         text += line.empty() ? "" : line + '\n';
     }
     text += snapshot.health.problems.empty() ? "No problem is known now.\n" : "";
@@ -239,6 +240,8 @@ std::string explanation_json(const Snapshot& snapshot, std::size_t count) {
 nlohmann::ordered_json health_json(const Snapshot& snapshot) {
     return {{"asleep", nodes_json(snapshot, snapshot.facts.sleepers())},
             {"keepers", nodes_json(snapshot, snapshot.facts.keepers())},
+            {"device_paused", snapshot.facts.device.paused},
+            {"device_note", paused_device_note(snapshot)},
             {"files", files_json(snapshot.files, files_advice(snapshot))},
             {"problems", findings_json(snapshot, snapshot.health.problems, Tense::kPresent)},
             {"warnings", findings_json(snapshot, snapshot.health.warnings, Tense::kPresent)}};

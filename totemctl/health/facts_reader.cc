@@ -189,7 +189,8 @@ class FactsReader {
                               .address = node.address,
                               .votes = node.votes,
                               .asleep = node.asleep,
-                              .keeper = node.own_votes.has_value()};
+                              .keeper = node.own_votes.has_value(),
+                              .name = node.name};
             snapshot_->names[node.id] = node.name;
         }
         for (const Member& member : view.members) {
@@ -285,6 +286,7 @@ class FactsReader {
         }
         snapshot_->votes_warning = expected_votes_warning(file_);
         read_key_facts(file_, config);
+        read_device_facts(file_, keys(), *facts_);
         config.state_directory = state_directory();
         config.backup_path = totem::host::backup_path(config.path, "cfsd");
         config.backup = version_in(text_or_empty(config.backup_path));

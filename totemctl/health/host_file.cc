@@ -2,11 +2,46 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <strings.h>
 #include <system_error>
 
+#include "reconfig/change/device_upkeep.h"
+#include "totem/config/device.h"
 #include "totem/config/quorum_check.h"
+#include "totemctl/health/mount_probe.h"
 
 namespace totemctl::health {
+
+namespace {
+
+bool device_uses_tls(const totem::config::ClusterConfig& file) {
+    const std::string tls = device_net_option(file, "tls");
+    const auto is_value = [&tls](const char* word) { return ::strcasecmp(tls.c_str(), word) == 0; };
+    return file.quorum.device.model == "net" && !is_value("off") && !is_value("no") && tls != "0";
+}
+
+// A file that this user may not see can still exist.
+bool is_absent_or_empty(const std::filesystem::path& path) {
+    std::error_code error;
+    return std::filesystem::file_size(path, error) == 0 ||
+           error == std::errc::no_such_file_or_directory || error == std::errc::not_a_directory;
+}
+
+// NSS has two formats, each with a file of certificates and a file of keys.
+bool lacks_nss_database(const std::filesystem::path& directory) {
+    const auto lacks = [&directory](const char* certificates, const char* keys) {
+        return is_absent_or_empty(directory / certificates) || is_absent_or_empty(directory / keys);
+    };
+    return lacks("cert9.db", "key4.db") && lacks("cert8.db", "key3.db");
+}
+
+// An option of corosync-qdevice can name another directory.
+bool has_own_nss_directory() {
+    return text_or_empty("/etc/default/corosync-qdevice").find("net_nss_db_dir") !=
+           std::string::npos;
+}
+
+}  // namespace
 
 std::string expected_votes_warning(const totem::config::ClusterConfig& file) {
     totem::config::Report report(file.file);
@@ -26,6 +61,31 @@ void read_key_facts(const totem::config::ClusterConfig& file, ::health::ConfigFa
                           : settings.keyfile;
     std::error_code ignored;
     config.key_change_unfinished = std::filesystem::exists(config.key_path + ".next", ignored);
+}
+
+::health::DeviceFacts device_in(const totem::config::ClusterConfig& file) {
+    namespace change = reconfig::change;
+    change::Layout layout{.ffsplit = device_kind(file) == totem::config::DeviceKind::kFfsplit};
+    // A file may leave the ids out, and they do not matter here.
+    for (const totem::config::NodeConfig& node : file.nodes) {
+        layout.nodes[totem::NodeId{node.pos + 1}] = {
+            .votes = node.quorum_votes, .asleep = node.asleep, .own_votes = node.own_votes};
+    }
+    return {.paused = has_paused_device(file),
+            .ffsplit = layout.ffsplit,
+            .follows_rule = !file.nodes.empty() && !change::why_device_is_manual(layout),
+            .should_vote = change::device_should_vote(file.nodes.size())};
+}
+
+void read_device_facts(const totem::config::ClusterConfig& file, const Keys& keys,
+                       ::health::Facts& facts) {
+    const auto store =
+        std::filesystem::path(facts.config.path).replace_filename("qdevice") / "net/nssdb";
+    facts.device = device_in(file);
+    facts.device.paused =
+        keys.contains("quorum.device.net.host") && !keys.contains("quorum.device.model");
+    facts.device.lacks_certificates =
+        device_uses_tls(file) && lacks_nss_database(store) && !has_own_nss_directory();
 }
 
 }  // namespace totemctl::health

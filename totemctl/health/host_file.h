@@ -1,10 +1,11 @@
-// What this host's corosync.conf says by itself, whatever the daemons run with.
+// What this host's corosync.conf says, and the files that go with it.
 #pragma once
 
 #include <string>
 
 #include "health/facts.h"
 #include "totem/config/cluster_config.h"
+#include "totemctl/health/sources.h"
 
 namespace totemctl::health {
 
@@ -13,5 +14,12 @@ namespace totemctl::health {
 
 // Needs the path of the file in `config`.
 void read_key_facts(const totem::config::ClusterConfig& file, ::health::ConfigFacts& config);
+
+// What any file says of its quorum device. It leaves out the certificates.
+[[nodiscard]] ::health::DeviceFacts device_in(const totem::config::ClusterConfig& file);
+// Fills facts.device. The ring daemon's `keys` say whether the device is paused now. Needs the path
+// of the file in facts.config.
+void read_device_facts(const totem::config::ClusterConfig& file, const Keys& keys,
+                       ::health::Facts& facts);
 
 }  // namespace totemctl::health

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "health/checks.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/files_text.h"
 
@@ -111,7 +112,31 @@ std::string sleep_block(const Snapshot& snapshot) {
     return rows.empty() ? "" : heading("Sleeping nodes") + rows;
 }
 
+std::string paused_device_block(const Snapshot& snapshot) {
+    const std::string note = paused_device_note(snapshot);
+    return note.empty() ? "" : heading("Paused quorum device") + note + '\n';
+}
+
 }  // namespace
+
+std::string paused_device_note(const ::health::DeviceFacts& device, const std::string& host) {
+    if (!device.paused) {
+        return {};
+    }
+    const std::string start = "The quorum device at " + printable_path(host) + " is paused, ";
+    if (device.ffsplit && !device.should_vote) {
+        return start + "because the cluster has an odd number of nodes.";
+    }
+    return start + (device.follows_rule ? "although it should vote with this number of nodes. "
+                                          "'pvecm qdevice repair' resumes it."
+                                        : "because its section in corosync.conf has no model.");
+}
+
+std::string paused_device_note(const Snapshot& snapshot) {
+    ::health::DeviceFacts device = snapshot.facts.device;
+    device.follows_rule = can_repair_device(snapshot.facts);
+    return paused_device_note(device, snapshot.facts.votes.device_host);
+}
 
 std::string heading(const std::string& title) {
     return '\n' + title + '\n' + std::string(title.size(), '-') + '\n';
@@ -154,8 +179,8 @@ std::string status_blocks(const Snapshot& snapshot) {
     for (const Finding& finding : snapshot.health.warnings) {
         warnings.push_back(&finding);
     }
-    return sleep_block(snapshot) + list_block(say, "Problems", problems) +
-           list_block(say, "Warnings", warnings) +
+    return sleep_block(snapshot) + paused_device_block(snapshot) +
+           list_block(say, "Problems", problems) + list_block(say, "Warnings", warnings) +
            list_block(say, "Configuration is not in use", unused_config) +
            (is_unwritable(snapshot.files) ? read_only_block(snapshot) : "") + saved;
 }

@@ -2,6 +2,7 @@
 
 import time
 
+import changes
 import health_lab
 from health_lab import ongoing
 from health_rows.steps import add_device, boot, power_off, write_alone
@@ -82,6 +83,38 @@ def the_device_comes_and_goes(t):
 def qdevice_is_stopped(t):
     add_device(t)
     t.systemctl(2, "stop", "corosync-qdevice")
+
+
+@row({2: "qdevice_certificates"}, count=2, spare=1)
+def the_certificates_are_deleted(t):
+    add_device(t)
+    t.assertIn("node2 can be rebooted", t.lab.pvecm(1, "explain", "-without", "node2"))
+    t.lab.shell(2, "rm /etc/corosync/qdevice/net/nssdb/*")
+    for node in t.nodes:
+        status, said, _ = t.lab.attempt(node, "pvecm", "explain", "-without", "node2")
+        t.assertEqual(status, 2, said)
+        t.assertIn("node2 lacks the certificates", said)
+
+
+@row({1: "qdevice_paused", 2: "qdevice_paused"}, count=2, spare=1)
+def the_device_of_a_pair_is_paused(t):
+    add_device(t)
+    t.lab.shell(1, "sed /model:/d %s >/run/paused.conf; pvecm config apply /run/paused.conf" % CONF)
+    for node in t.nodes:
+        t.systemctl(node, "stop", "corosync-qdevice")
+    for words in ("status",), ("qdevice", "status"), ("config", "check", CONF):
+        t.assertRegex(t.lab.pvecm(2, *words), "at 10.99.0.3 is paused, .*'pvecm qdevice repair' resumes it")
+
+
+@row({3: "qdevice_down/odd", 1: "qdevice_down/odd"}, spare=1)
+def a_third_node_was_only_listed(t):
+    """As by Proxmox's web interface. The remedy pauses the device, which is no problem."""
+    changes.install_device_programs(t.lab)
+    changes.start_arbiter(t.lab, 4)
+    device = r"device {\n model: net\n votes: 1\n net {\n host: 10.99.0.4\n tls: off\n }\n }"
+    t.lab.shell(1, r"sed 's/votequorum/&\n %s/' %s >/run/new.conf; pvecm config apply /run/new.conf" % (device, CONF))
+    for node in 1, 2:
+        t.systemctl(node, "start", "corosync-qdevice")
 
 
 @row({1: "no_quorum/missing!"}, healthy=[], count=2, spare=1)
