@@ -12,7 +12,7 @@ import changes
 import harness
 import sides_lab
 from harness import wait_for
-from machines import CONF, SHARED_CONF
+from machines import CONF, KEY, SHARED_CONF, Machines
 
 QDEVICE = "corosync-qdevic"  # the kernel keeps 15 characters of a program's name
 CERTIFICATES = "/etc/corosync/qdevice/net/nssdb"
@@ -21,6 +21,17 @@ LONGEST_WAIT = 20  # seconds, of a write
 NO_SSH = """add table inet wall; add counter inet wall ssh
     add chain inet wall in { type filter hook input priority 0; }
     add rule inet wall in tcp dport 22 counter name ssh reject with tcp reset"""
+
+
+def list_as_the_web_interface_does(lab: Machines, machine: int, member: int) -> None:
+    """Proxmox's join edits the cluster's file, and gives the machine that file and the key. It ignores the device."""
+    old = lab.run(member, "cat", SHARED_CONF)
+    text = old.replace("nodelist {\n", "nodelist {\n" + sides_lab.NODE.replace("{0}", str(machine)))
+    text = re.sub(r"config_version: \d+", "config_version: %d" % (changes.version_of(old) + 1), text)
+    lab.succeed(member, "sh", "-ec", "mkdir -p /etc/pve/nodes/node%d/qemu-server; cat >$0.new; mv $0.new $0" % machine,
+                SHARED_CONF, typed=text)
+    lab.write(machine, CONF, text)
+    lab.shell(machine, "scp -p %s:%s %s" % (lab.address(member), KEY, KEY))
 
 
 class ThirdVoteTest(sides_lab.SidesTest):
