@@ -1,1 +1,1 @@
-quorate_test(reconfig_change_test change_test.cc sleep_test.cc DEPENDS reconfig_change)
+quorate_test(reconfig_change_test change_test.cc device_upkeep_test.cc sleep_test.cc DEPENDS reconfig_change)

@@ -195,6 +195,36 @@ TEST_F(PlannedChange, ADeadNodeIsRemovedBesideAStoppedReplica) {
     EXPECT_EQ(run(), (Log{"target", "done"}));
 }
 
+// A successor has joined a pair before the dead node was removed, and has no device yet.
+TEST_F(PlannedChange, AMemberThatLacksOnlyTheDevicesVoteWillWrite) {
+    online({1, 2});
+    seen.device_voting = true;
+    member(2).replica = false;
+    start({.from = with_device(layout_of(3)), .to = with_device(layout_of(2))});
+    EXPECT_EQ(run(), Log{"wait"});
+    EXPECT_EQ(obstacle, (Obstacle{Kind::kTooFewReplicas, ids({2})}));
+
+    member(2).lacks_device_vote = true;
+    EXPECT_EQ(run(), (Log{"target", "done"}));
+}
+
+TEST_F(PlannedChange, ItWillNotIfItStillNeedsThatVote) {
+    online({1, 2, 3});
+    seen.device_voting = true;
+    member(2) = member(3) = {.running = 1, .replica = false, .lacks_device_vote = true};
+    EXPECT_EQ(check_replicas(with_device(layout_of(5)), seen, kNoNode),
+              (Obstacle{Kind::kTooFewReplicas, ids({2, 3})}));
+}
+
+TEST_F(PlannedChange, RemovingAPausedDeviceLowersNoVotes) {
+    online({1});
+    seen.quorate = false;
+    Layout paused = layout_of(3);
+    paused.ffsplit = true;
+    const DeviceRemoval removal = plan_device_removal({.from = paused, .to = layout_of(3)}, seen);
+    EXPECT_FALSE(removal.needs_others_off || removal.starts_on_hosts || removal.stops_device_first);
+}
+
 TEST_F(PlannedChange, TheRestMustBeAbleToWrite) {
     online({1, 2, 3});
     member(2).replica = false;

@@ -10,6 +10,7 @@ quorate_test(totem_config_test
     quorum_check_test.cc
     real_files_test.cc
     reload_test.cc
+    device_test.cc
     editor_test.cc
     knet_test.cc
     DEPENDS totem_config)
