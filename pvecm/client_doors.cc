@@ -82,6 +82,13 @@ std::optional<ClusterError> ClientDoors::kill_node(totem::NodeId node) {
     return std::nullopt;
 }
 
+std::optional<ClusterError> ClientDoors::unregister_device() {
+    totemctl::QuorumDoors doors;
+    auto error = doors.open();
+    error = error ? error : doors.unregister_device();
+    return error ? std::optional{explained(*error)} : std::nullopt;
+}
+
 std::optional<ClusterError> ClientDoors::stay_in_group(std::string_view group) {
     if (joined_ && ::cpg_dispatch(joined_->handle(), CS_DISPATCH_ALL) == CS_OK) {
         return std::nullopt;

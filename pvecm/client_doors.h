@@ -13,6 +13,7 @@ class ClientDoors final : public Cluster {
     [[nodiscard]] totem::Result<MapKeys, ClusterError> keys(const std::string& prefix) override;
     [[nodiscard]] std::optional<ClusterError> reload() override;
     [[nodiscard]] std::optional<ClusterError> kill_node(totem::NodeId node) override;
+    [[nodiscard]] std::optional<ClusterError> unregister_device() override;
     [[nodiscard]] std::optional<ClusterError> stay_in_group(std::string_view group) override;
     [[nodiscard]] totem::Result<std::set<totem::NodeId>, ClusterError> nodes_in_group(
         std::string_view group) override;

@@ -44,6 +44,8 @@ class Cluster {
     [[nodiscard]] virtual std::optional<ClusterError> reload() = 0;
     // Ends the ring daemon of another member; empty when the request is sent.
     [[nodiscard]] virtual std::optional<ClusterError> kill_node(totem::NodeId node) = 0;
+    // Ends the registration of this node's quorum device, if it has one.
+    [[nodiscard]] virtual std::optional<ClusterError> unregister_device() = 0;
     // Keeps this process in one process group until it ends. After a restart of the engine, the
     // next call joins again.
     [[nodiscard]] virtual std::optional<ClusterError> stay_in_group(std::string_view group) = 0;

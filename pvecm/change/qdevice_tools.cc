@@ -123,14 +123,22 @@ Reply reply_of_step(const std::optional<std::string>& error) {
     return error ? Reply{Unexpected{*error}} : Message{};
 }
 
-std::optional<std::string> stop_device(Daemons& daemons) {
+std::optional<std::string> stop_device(Context& context) {
+    Daemons& daemons = context.daemons;
     // Without its package, the unit is unknown and there is nothing to disable.
-    const auto error = daemons.stop(Daemon::kQdevice);
-    return error || !has_device_package() ? error : daemons.set_enabled(Daemon::kQdevice, false);
+    auto error = daemons.stop(Daemon::kQdevice);
+    error = error || !has_device_package() ? error : daemons.set_enabled(Daemon::kQdevice, false);
+    if (error || !daemons.is_running(Daemon::kRing)) {
+        return error;
+    }
+    // The daemon exits when its device leaves the file, and systemd starts it again. It then
+    // registers before it finds that there is no device, and leaves that registration behind.
+    const auto refused = context.cluster.unregister_device();
+    return refused ? std::optional{refused->text} : std::nullopt;
 }
 
-Reply remove_device(Daemons& daemons) {
-    auto error = stop_device(daemons);
+Reply remove_device(Context& context) {
+    auto error = stop_device(context);
     std::error_code code;
     if (!error &&
         std::filesystem::remove_all(kDeviceDirectory, code) == static_cast<std::uintmax_t>(-1)) {
@@ -191,13 +199,13 @@ Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*c
         return reply_of_step(write_device_store(request));
     }
     if (step == "stop") {
-        return reply_of_step(stop_device(context.daemons));
+        return reply_of_step(stop_device(context));
     }
     if (step == "unlist") {
         return install_without_device(context, data);
     }
     if (step == "remove") {
-        return remove_device(context.daemons);
+        return remove_device(context);
     }
     if (step == "init" || step == "import") {
         return run_device_tool({step == "init" ? "-i" : "-m"}, data, {});

@@ -190,6 +190,10 @@ std::optional<std::string> SystemDaemons::start(Daemon daemon) {
 std::optional<std::string> SystemDaemons::stop(Daemon daemon) {
     const DaemonNames names = names_of(daemon);
     auto error = systemd_runs() ? systemctl("stop", names) : std::nullopt;
+    // corosync-qdevice fails once its device has left the file. That is no fault to be shown.
+    if (daemon == Daemon::kQdevice && systemd_runs()) {
+        static_cast<void>(systemctl("reset-failed", names));
+    }
     // It may have been started by hand, as `pmxcfs -l` is.
     const auto pid = pid_of(names);
     if (!pid) {

@@ -86,6 +86,7 @@ class FakeCluster final : public pvecm::Cluster {
     pvecm::MapKeys map{{"stats.diagnosis.records", "quorate-records 1 1\n"},
                        {"stats.diagnosis.present", "withdrawn 1 0 1 peer=1 what=none\n"}};
 
+    std::optional<pvecm::ClusterError> unregister_device() override { return std::nullopt; }
     std::optional<pvecm::ClusterError> kill_node(totem::NodeId node) override {
         killed.push_back(node);
         return std::nullopt;
