@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <strings.h>
 #include <system_error>
 
 #include "reconfig/change/device_upkeep.h"
@@ -15,9 +14,7 @@ namespace totemctl::health {
 namespace {
 
 bool device_uses_tls(const totem::config::ClusterConfig& file) {
-    const std::string tls = device_net_option(file, "tls");
-    const auto is_value = [&tls](const char* word) { return ::strcasecmp(tls.c_str(), word) == 0; };
-    return file.quorum.device.model == "net" && !is_value("off") && !is_value("no") && tls != "0";
+    return file.quorum.device.model == "net" && device_tls(file) != totem::config::DeviceTls::kOff;
 }
 
 // A file that this user may not see can still exist.
