@@ -27,6 +27,8 @@ NAMED_FILES = {
     "ha/rules.cfg": "node-affinity: home\n\tnodes NAME:2,node1:1\n\tresources vm:200\n",
     "jobs.cfg": "vzdump: nightly\n\tnode NAME\n\tall 1\n",
 }
+# It needs a fourth machine, and has a case of its own.
+WITH_DEVICE = "Change a cluster that has a quorum device"
 
 
 @harness.long_only
@@ -37,12 +39,38 @@ class Guide(booted_machines.BootedTest):
         self.lab = self.booted(3, networks=3)
         hooks = {name for name in dir(self) if name.startswith(("before_", "after_"))}
         for heading, text in shown.sections(shown.read(shown.GUIDE)).items():
+            if heading == WITH_DEVICE:
+                continue
             before, after = (when + heading.lower().replace(" ", "_") for when in ("before_", "after_"))
             hooks -= {before, after}
             getattr(self, before, lambda: None)()
             self.follow_all(text)
             getattr(self, after, lambda: None)()
         self.assertEqual(hooks, set(), "the guide has no such sections")
+
+    def test_the_section_with_a_quorum_device(self):
+        lab = self.lab = self.booted(4)
+        lab.install(nodes=[1, 2, 4])
+        lab.form([1, 2])
+        sections = shown.sections(shown.read(shown.GUIDE))
+        self.follow_all(sections["Add a quorum device"])
+        lab.shell(3, "systemctl disable --now ssh")
+        _, replace, grow, shrink = re.split(r"(?m)^### ", sections[WITH_DEVICE])
+
+        def play(text, machines, flags):
+            for step in shown.steps(text):
+                follow(self, lab, step, renamed={})
+            lab.wait_writable(machines)
+            for machine in machines:
+                self.assertRegex(lab.pvecm(machine, "status"), r"Total votes: +3\n.*\nFlags: +%s *\n" % flags)
+                self.assertNotEqual(lab.unit(machine, "corosync-qdevice"), "failed")
+
+        self.reinstall(2)
+        self.wait_whole([1])
+        play(replace, [1, 4], "Quorate Qdevice")
+        play(grow, [1, 2, 4], "Quorate")
+        lab.shell(4, "systemctl stop cfsd totemd")
+        play(shrink, [1, 2], "Quorate Qdevice")
 
     def follow_all(self, text):
         for step in shown.steps(text):
@@ -168,9 +196,8 @@ class Guide(booted_machines.BootedTest):
         lab = self.lab
         self.reinstall(2)
         self.wait_whole([1])
-        lab.shell(2, "pvecm add 10.99.0.1 -force -link0 10.99.2.2 -link1 10.99.1.2")
         lab.install("corosync-qdevice", [2])
-        lab.shell(1, "pvecm qdevice setup 10.99.0.3 -force")
+        lab.shell(2, "pvecm add 10.99.0.1 -force -link0 10.99.2.2 -link1 10.99.1.2")
         self.wait_whole([1, 2])
         self.assertRegex(lab.pvecm(2, "status"), r"Total votes: +3")
 
