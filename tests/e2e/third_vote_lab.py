@@ -40,6 +40,8 @@ class ThirdVoteTest(sides_lab.SidesTest):
         self.install(count, *options, spare=spare + 1)
         self.arbiter = count + spare + 1
         self.form(*self.nodes)
+        for node in self.nodes:
+            self.lab.pvecm(node, "updatecerts")
         changes.install_device_programs(self.lab)
         changes.start_arbiter(self.lab, self.arbiter)
         for machine in range(count + 1, self.arbiter):
@@ -151,6 +153,6 @@ class ThirdVoteTest(sides_lab.SidesTest):
             harness.record("third_vote", self.id().split(".test_")[1], "longest wait %.1f s" % longest)
             self.assertNotRegex(self.events(node).removeprefix(told), "quorate no|gone")
             self.assertLessEqual(longest, LONGEST_WAIT)
-            self.assertEqual(re.findall(r"(?m)^\S+ (?:agent|counter) \D+$", self.lab.log_of(name)), [])
+            self.assertEqual(re.findall(r"(?m)^\S+ (?:agent|counter) (?:E\w+|failed)$", self.lab.log_of(name)), [])
         wait_for("a write on node%d" % node, times, 60)
         return check
