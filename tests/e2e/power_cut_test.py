@@ -20,9 +20,10 @@ from collections.abc import Callable
 import changes
 import harness
 import health_lab
+import third_vote_lab
 from health_lab import ongoing
 from machines import CONF, KEY, SHARED_CONF
-from power_cuts import WRITTEN, Power, Recorder
+from power_cuts import ENABLED, WRITTEN, Power, Recorder
 
 OUTSIDER = 4  # the machine of qnetd, or the one that joins
 LAYOUTS = {"lone": [1], "three": [1, 2, 3], "pair": [1, 2]}  # a pair has a quorum device
@@ -57,6 +58,7 @@ class Row:
     repeat: bool = True
     apart: bool = True  # sides boot apart. The manual exempts nodes that were declared off
     alone: bool = False  # node1 repeats the command before the other machines boot
+    works: tuple[int, ...] = ()  # after each cut, these nodes write without a command, with only qnetd beside them
     stays: tuple[str, ...] = ()  # causes of problems that are true afterwards
 
 
@@ -91,6 +93,48 @@ def last_and_device_are_off(t):
     with_device(t)
     t.power.cut(t.nodes[-1], OUTSIDER)
     t.lab.wait_members(t.nodes[:-1], 120, quorate=False)
+
+
+def with_machine_3(t):
+    t.machines_used.insert(-1, 3)
+    t.power.boot(3)
+    t.lab.wait_writable([3], 90)
+
+
+def dead_node_is_removed(t):
+    last_is_off(t)
+    t.run_on(1, "pvecm delnode node2 -purge")
+    t.nodes.remove(2)
+    t.machines_used.remove(2)
+    with_machine_3(t)
+
+
+def device_is_paused(t):
+    with_machine_3(t)
+    t.run_on(3, "pvecm " + ADD_THIRD)
+    t.nodes.append(3)
+    for node in t.nodes:  # as pvecm does to the unit
+        t.lab.shell(node, "rm -f " + ENABLED)
+
+
+def device_was_not_resumed(t):
+    device_is_paused(t)
+    t.power.cut(3, OUTSIDER)
+    t.lab.wait_members([1, 2], 90)
+    t.run_on(1, "pvecm delnode node3 -purge")
+    t.nodes.remove(3)
+    t.machines_used.remove(3)
+    t.power.boot(OUTSIDER)
+    harness.wait_for("qnetd", lambda: t.power.have_booted([OUTSIDER]), 60)
+
+
+def device_was_not_paused(t):
+    third_vote_lab.list_as_the_web_interface_does(t.lab, 3, 1)
+    t.machines_used.insert(-1, 3)
+    t.nodes.append(3)
+    t.power.boot(3)
+    t.lab.wait_writable(t.nodes, 90)
+    t.lab.pvecm(3, "updatecerts")
 
 
 def others_are_off(t):
@@ -129,17 +173,29 @@ def conflict(t):
 FILES = "mkdir /etc/pve/d; cd /etc/pve/d; for f in a b c; do echo $f >$f; done; "
 FILES_ARE_BACK = "cd /etc/pve/d; test \"$(ls -A | xargs) $(cat a b c | xargs)\" = 'a b c a b c'"
 NO_DEVICE = "test ! -e /etc/corosync/qdevice/net/nssdb; " + in_conf("device", 0)
+DEVICE_VOTES = "pvecm status | grep 'A,V,.*local'"
+DEVICE_IS_PAUSED = "test -s %s/cert9.db; test -z \"$(pgrep corosync-qdev)\"; %s; %s" % (
+    third_vote_lab.CERTIFICATES, in_conf("model", 0), in_conf("ffsplit"))
 LINKS = "-link0 10.99.0.4 -link1 10.99.1.4"
+ADD_THIRD = "add node1 -nodeid 3 -link0 10.99.0.3 -link1 10.99.1.3"
 ROWS = {
     "create": Row("create new -transport knet -link0 10.99.0.1", "test -d /etc/pve/nodes/node1", no_cluster, ("lone",),
                   done="already exists"),
     "add": Row("add node1 -nodeid 4 " + LINKS, "test -d /etc/pve/nodes/node4", layouts=("lone", "three"), node="4",
                joins="4", done="already in a cluster"),
+    "add_of_a_successor": Row(ADD_THIRD, DEVICE_VOTES, dead_node_is_removed, ("pair",), node="3", joins="3",
+                              done="already in a cluster", works=(1,)),
+    "add_that_pauses": Row(ADD_THIRD, DEVICE_IS_PAUSED, with_machine_3, ("pair",), node="3", joins="3",
+                           done="already in a cluster", works=(1, 2)),
     "addnode": Row("addnode node4 -nodeid 4 -force " + LINKS, in_conf("node4"), layouts=("three",),
                    stays=("silent", "low_redundancy")),
     "delnode": Row("delnode node{last}", in_conf("node{last}", 0), goes="{last}", done="not a known host"),
     "delnode_that_is_off": Row("delnode node{last} -purge -yes", "test ! -e /etc/pve/nodes/node{last}", last_is_off,
                                goes="{last}", dead=True, done="not a known host", apart=False),
+    "delnode_before_a_successor": Row("delnode node2 -purge", in_conf("node2", 0) + "; " + DEVICE_VOTES, last_is_off,
+                                      ("pair",), goes="2", dead=True, done="not a known host", works=(1,)),
+    "delnode_that_resumes": Row("delnode node3", DEVICE_VOTES, device_is_paused, ("pair",), goes="3",
+                                done="not a known host", works=(1, 2)),
     "leave": Row("leave -yes", in_conf("node{last}", 0), node="{last}", goes="{last}",
                  done="is this node part of a cluster"),
     "sleep": Row("sleep node2 -yes", "pvecm explain | grep 'Asleep:.*node2'",
@@ -149,6 +205,9 @@ ROWS = {
     "expected": Row("expected 1 -yes", "true", others_are_off, ("three",), repeat=False),
     "qdevice_setup": Row("qdevice setup 10.99.0.4{force}", "pvecm status | grep A,V,", without_device,
                          done="If a setup was interrupted.* run: (pvecm .*)"),
+    "qdevice_repair_that_pauses": Row("qdevice repair", DEVICE_IS_PAUSED, device_was_not_paused, ("pair",),
+                                      works=(1, 2)),
+    "qdevice_repair_that_resumes": Row("qdevice repair", DEVICE_VOTES, device_was_not_resumed, ("pair",), works=(1, 2)),
     "qdevice_remove": Row("qdevice remove", NO_DEVICE, with_device, done="No QDevice configured"),
     "qdevice_remove_while_a_node_is_off": Row("qdevice remove -yes", in_conf("device", 0), last_and_device_are_off,
                                               done="No QDevice configured", apart=False),
@@ -315,10 +374,19 @@ class PowerCuts(health_lab.HealthTest):
         self.tell("apart as %s, %s had quorum" % (sides, sorted(quorate)))
         self.lab.lab("heal")
 
+    def boot_only(self, nodes, cut):
+        self.power.load(cut.disks)
+        self.power.boot(*nodes, OUTSIDER)
+        for node in nodes:
+            self.until("writable files", node, lambda: self.power.read_json(node, "/etc/pve/.status").get("writable"))
+        self.tell("%s worked without the others" % (nodes,))
+
     def boot(self, cut):
         self.lab.lab("heal")
-        self.power.load(cut.disks)
         self.booted, self.story, self.advised = harness.now(), [], False
+        if self.row.works:
+            self.boot_only(self.row.works, cut)
+        self.power.load(cut.disks)
         sides = {}
         for machine in self.machines_used:
             if CONF in cut.disks[machine]:
@@ -369,7 +437,7 @@ class PowerCuts(health_lab.HealthTest):
 
     def evidence(self):
         text = "\n".join(self.story)
-        for machine in filter(lambda each: each != OUTSIDER or self.row.joins, self.machines_used):
+        for machine in filter(lambda each: each != OUTSIDER or str(each) in self.row.joins, self.machines_used):
             text += "\n==== node%d\n%s%s" % (machine, self.power.read(machine, CONF), self.text(machine))
             for name in "totemd", "cfsd", "wake":
                 text += "---- %s\n%s" % (name, self.log(machine, name)[-3000:])

@@ -20,7 +20,7 @@ FOLDERS = ("/etc/corosync", "/var/lib/corosync", "/var/lib/pve-cluster")
 WRITTEN = "/etc/pve/written"
 # Two cuts count as one if they differ only in these: files that change all the time, drafts, notes and old copies.
 NOISE = re.compile(r"/(cfs\.db|history\.db|totemd_records|ringid_|backup/partial|nssdb/|pvecm-input|\.held-)"
-                   r"|-(new|old)$|\.(new|tmp|old)$|\.[A-Za-z0-9]{6}$")
+                   r"|/nssdb\.pvecm-new/(?!cert9\.db$)|-(new|old)$|\.(new|tmp|old)$|\.[A-Za-z0-9]{6}$")
 # The folder exists only while /etc/pve is mounted.
 WRITER = """for ((name = 0; ; name++)); do
         echo $name 2>/dev/null >%s/$name && echo $name >>/run/acknowledged; sleep 0.3
@@ -32,7 +32,8 @@ POWER_OFF = """kill -KILL $(pgrep -x 'totemd|cfsd|pvecm|totemctl|corosync-q.*') 
     find %s -mindepth 1 -delete
     cat /proc/sys/kernel/random/uuid >/run/boot_id""" % " ".join(FOLDERS)
 # pvecm enables the device's unit when it starts the daemon, and disables it when it deletes this folder.
-ENABLED = "/etc/corosync/qdevice/enabled"
+# Each machine has a name of its own for the mark, since pvecm copies the folder to new nodes.
+ENABLED = "/etc/corosync/qdevice/enabled-$(uname -n)"
 # What the units do.
 BOOT = """cd /var/log/corosync
     if [[ -d /etc/corosync/qnetd ]]; then systemctl start corosync-qnetd; exit; fi
