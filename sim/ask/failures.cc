@@ -124,6 +124,21 @@ std::vector<Incident> single_failures(const Cluster& cluster) {
     return failures;
 }
 
+// The file has no netmasks or routes, so it does not tell which network that is.
+std::vector<std::vector<Incident>> network_and_device_failures(const Cluster& cluster) {
+    if (cluster.quorum.device.model.empty()) {
+        return {};
+    }
+    std::vector<std::vector<Incident>> all;
+    for (std::uint32_t network = 0; network < cluster.networks.size(); ++network) {
+        const std::string name = "network " + std::to_string(cluster.networks[network]) +
+                                 " fails, and the device is on it";
+        all.push_back({{.kind = Incident::Kind::kNetworkDown, .name = name, .network = network},
+                       {.kind = Incident::Kind::kDeviceDown}});
+    }
+    return all;
+}
+
 std::vector<std::vector<Incident>> isolations(const Cluster& cluster,
                                               const std::vector<Incident>& splits) {
     if (cluster.quorum.device.model.empty()) {

@@ -18,6 +18,10 @@ inline constexpr std::size_t kExhaustiveNodesMax = 7;
 // The loss of each node, site and network, and of the quorum device. With several networks, also
 // that of each interface.
 [[nodiscard]] std::vector<Incident> single_failures(const Cluster& cluster);
+// With a quorum device, the loss of each network over which the nodes may also reach the device.
+// The first incident of each has its name.
+[[nodiscard]] std::vector<std::vector<Incident>> network_and_device_failures(
+    const Cluster& cluster);
 // With a quorum device, each node, site and half among `splits` that loses the other nodes and the
 // device at once. The first incident of each has its name.
 [[nodiscard]] std::vector<std::vector<Incident>> isolations(const Cluster& cluster,

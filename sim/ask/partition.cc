@@ -23,7 +23,8 @@ constexpr std::chrono::seconds kShortLeadIn{2};
 struct Side {
     NodeList nodes{};
     std::string name{};
-    std::uint64_t votes = 0;
+    std::uint64_t votes = 0;            // of its nodes
+    std::uint32_t device_votes = 0;     // when the cut ends
     std::optional<Duration> notices{};  // its last node has lost the token
     std::optional<Duration> own_ring{};
     std::optional<Duration> loses_quorum{};
@@ -68,7 +69,9 @@ Side side_of(const Cluster& cluster, const Observation& seen, const NodeList& no
     side.loses_quorum =
         time_until(seen, nodes, cut, [](const NodeState& state) { return !state.quorate; });
     side.writable = time_until_writable(seen, nodes, cut);
-    side.quorate = state_at(seen, nodes.front(), cut.until - Duration{1}).quorate;
+    const NodeState& last = state_at(seen, nodes.front(), cut.until - Duration{1});
+    side.quorate = last.quorate;
+    side.device_votes = last.device_votes;
     side.unwritable = time_without(seen, nodes, {cut.from, seen.length}, &NodeState::writable);
     return side;
 }
@@ -157,6 +160,11 @@ void judge_partition(const Partition& partition, report::Answer& answer) {
     }
 }
 
+std::string votes_text(const Side& side) {
+    return std::to_string(side.votes) +
+           (side.device_votes != 0 ? " + " + std::to_string(side.device_votes) + " (device)" : "");
+}
+
 report::Section sides_section(const Cluster& cluster, const Partition& partition) {
     report::Section section{
         .heading = "The cut, " + duration_text(partition.cut.until - partition.cut.from) + " long",
@@ -166,7 +174,7 @@ report::Section sides_section(const Cluster& cluster, const Partition& partition
                   3}};
     for (const Side& side : partition.sides) {
         section.table.rows.push_back({side.name, ids_of(cluster, side.nodes),
-                                      side.quorate ? "kept" : "lost", std::to_string(side.votes),
+                                      side.quorate ? "kept" : "lost", votes_text(side),
                                       time_or(side.notices), time_or(side.own_ring),
                                       duration_text(side.unwritable)});
     }
@@ -193,6 +201,7 @@ Json outcome_json(const Cluster& cluster, const Partition& partition) {
         json["sides"].push_back({{"name", side.name},
                                  {"nodes", ids_json(cluster, side.nodes)},
                                  {"votes", side.votes},
+                                 {"device_votes", side.device_votes},
                                  {"keeps_quorum", side.quorate},
                                  {"notices_s", seconds_json(side.notices)},
                                  {"own_ring_s", seconds_json(side.own_ring)},

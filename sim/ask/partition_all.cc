@@ -198,6 +198,7 @@ ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
     std::vector<std::vector<Incident>> timelines;
     const auto alone = [](const Incident& incident) { return std::vector{incident}; };
     std::ranges::transform(single_failures(cluster), std::back_inserter(timelines), alone);
+    std::ranges::move(network_and_device_failures(cluster), std::back_inserter(timelines));
     std::ranges::move(isolations(cluster, *splits), std::back_inserter(timelines));
     report::Answer answer;
     answer.title = "Every split and every single failure";

@@ -61,6 +61,7 @@ Json opening_json(const std::string& command, const Experiment& experiment) {
     return {{"command", command},
             {"seed", experiment.seed},
             {"nodes", std::move(nodes)},
+            {"device_votes", experiment.cluster.device_votes()},
             {"token_ms", timers.token},
             {"consensus_ms", timers.consensus},
             {"fast_exclusion_ms", timers.detection},

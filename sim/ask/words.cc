@@ -87,8 +87,7 @@ std::vector<std::string> quorum_options(const totem::config::QuorumConfig& quoru
                                    {quorum.wait_for_all.value_or(false), "wait_for_all"},
                                    {quorum.last_man_standing, "last_man_standing"},
                                    {quorum.auto_tie_breaker, "auto_tie_breaker"},
-                                   {quorum.allow_downscale, "allow_downscale"},
-                                   {!quorum.device.model.empty(), "a quorum device"}}) {
+                                   {quorum.allow_downscale, "allow_downscale"}}) {
         if (on) {
             options.emplace_back(name);
         }
@@ -172,6 +171,9 @@ std::string cluster_sentence(const Cluster& cluster) {
     text += sites.empty() ? " (" + names_of(cluster, cluster.everybody()) + ')'
                           : " on " + counted(sites.size(), "site") + ", " + listed(sites);
     std::vector<std::string> features = quorum_options(cluster.quorum);
+    if (!cluster.quorum.device.model.empty()) {
+        features.push_back("a quorum device of " + counted(cluster.device_votes(), "vote"));
+    }
     if (cluster.networks.size() > 1) {
         features.insert(features.begin(), counted(cluster.networks.size(), "network"));
     }

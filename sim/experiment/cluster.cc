@@ -146,6 +146,10 @@ config::ClusterConfig Cluster::as_config() const {
     return file;
 }
 
+std::uint32_t Cluster::device_votes() const {
+    return quorum.device.model.empty() ? 0 : config::effective_device_votes(as_config());
+}
+
 config::EffectiveTimers Cluster::timers() const { return config::effective_timers(as_config()); }
 
 std::string Cluster::describe(const NodeList& some) const {

@@ -56,6 +56,8 @@ struct Cluster {
     }
     // What totemd's configuration code needs to derive timers and votes.
     [[nodiscard]] totem::config::ClusterConfig as_config() const;
+    // 0 without a quorum device.
+    [[nodiscard]] std::uint32_t device_votes() const;
     // The timers that totemd would run with, for the present number of nodes.
     [[nodiscard]] totem::config::EffectiveTimers timers() const;
     // "site A", "all nodes", "node3" or "node1, node2".

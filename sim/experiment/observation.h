@@ -47,8 +47,9 @@ struct NodeState {
     bool writable = false;
     // Why cfsd refuses writes; empty while it takes them, even if they have to wait.
     std::string read_only{};
-    Cause cause = Cause::kNone;  // the first that applies, in the order of the enum
-    bool quarantined = false;    // a running node says that it keeps this one out
+    Cause cause = Cause::kNone;      // the first that applies, in the order of the enum
+    bool quarantined = false;        // a running node says that it keeps this one out
+    std::uint32_t device_votes = 0;  // that a quorum device gives its ring
 };
 
 struct MessageSample {

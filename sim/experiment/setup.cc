@@ -76,7 +76,7 @@ void set_quorum(const Experiment& experiment, Options& options) {
         given.allow_downscale ? given.expected_votes.value_or(options.votes_of_all()) : 0;
     quorum.tracks_votes = given.expected_votes_tracking;
     if (!given.device.model.empty()) {
-        quorum.device_votes = totem::config::effective_device_votes(cluster.as_config());
+        quorum.device_votes = cluster.device_votes();
         quorum.device_timeout = milliseconds{given.device.timeout};
         quorum.device_sync_timeout = milliseconds{given.device.sync_timeout};
         quorum.arbiter = arbiter_of(cluster);

@@ -202,7 +202,10 @@ StateLog::Reading StateLog::read(std::uint32_t index) {
         reading.ring = node.configuration()->ring;
         reading.members = node.configuration()->members;
         reading.operational = node.state() == totem::State::kOperational;
-        reading.quorate = node.stack()->votes().ballot().quorate();
+        const votequorum::VoteQuorum& votes = node.stack()->votes();
+        const bool with_device = (votes.device().flags() & votequorum::kFlagDeviceVotes) != 0;
+        reading.quorate = votes.ballot().quorate();
+        reading.device_votes = with_device ? votes.ballot().device_votes() : 0;
     }
     reading.read_only = refusal_of(node, reading.quorate);
     if (!(reading.ring == followed.reading.ring)) {
@@ -280,7 +283,8 @@ void StateLog::keep(Instant now, std::uint32_t node) {
                       .writable = reading.writable,
                       .read_only = reading.read_only,
                       .cause = reading.cause,
-                      .quarantined = reading.quarantined});
+                      .quarantined = reading.quarantined,
+                      .device_votes = reading.device_votes});
 }
 
 bool StateLog::formed(NodeMask nodes) const {

@@ -46,6 +46,7 @@ class StateLog : public Checker {
         const char* read_only = "";
         Cause cause = Cause::kNone;
         bool quarantined = false;
+        std::uint32_t device_votes = 0;
         friend bool operator==(const Reading&, const Reading&) = default;
     };
     struct Followed {

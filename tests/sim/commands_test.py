@@ -135,6 +135,23 @@ class Files(SimulatorTest):
         cases = self.json("partition --config corosync.conf --all")["cases"]
         self.assertIn("a, b loses the others and the device", [case["name"] for case in cases if case["overlap_s"]])
 
+    def test_a_pair_with_one_link_does_not_survive_the_network_of_its_device(self):
+        self.write("corosync.conf", with_device())
+        answer = self.json("partition --config corosync.conf --all")
+        quorate = {case["name"]: case["quorate"] for case in answer["cases"]}
+        self.assertEqual(quorate["network 0 fails"], [[1]])
+        self.assertEqual(quorate["network 0 fails, and the device is on it"], [])
+        self.assertEqual(answer["device_votes"], 1)
+
+    def test_a_side_shows_the_vote_of_the_device(self):
+        self.write("corosync.conf", with_device())
+        command = "partition --config corosync.conf --split 1/2 --for 20s"
+        sides = self.json(command)["sides"]
+        self.assertEqual([(side["votes"], side["device_votes"]) for side in sides], [(1, 1), (1, 0)])
+        text = self.text(command)
+        self.assertRegex(text, r"kept +1 \+ 1 \(device\)")
+        self.assertIn("with a quorum device of 1 vote", text)
+
     def test_a_file_without_a_provider_gets_no_all_clear(self):
         self.write("corosync.conf", conf(list("abc")).replace("provider:", "provder:"))
         for command in (self.SPLIT + " --for 8s", "partition --config corosync.conf --all"):
