@@ -37,7 +37,9 @@ void edit_nodes(const fault::EditByHand& edit, std::uint32_t on, ClusterConfig& 
 }
 
 void edit_device(const fault::SetDevice& edit, const Options& options, ClusterConfig& config) {
-    config.device_removed = edit.device == fault::SetDevice::Device::kAbsent;
+    const bool absent = edit.device == fault::SetDevice::Device::kAbsent;
+    config.device_paused = config.device_paused && !absent;
+    config.device_removed = absent || config.device_paused;
     config.device_votes = config.device_removed ? 0 : options.quorum.device_votes;
 }
 
@@ -51,26 +53,6 @@ bool has_rejected_file(SimNode& host) {
 }
 
 }  // namespace
-
-change::Layout layout_of(const Options& options, const ClusterConfig& config) {
-    change::Layout layout{.device_votes = config.device_votes,
-                          .two_node = either_of_two(options, config),
-                          .tie_break = id_of(tie_break_node(options, config))};
-    if (options.quorum.expected_votes != 0) {
-        layout.expected_votes = expected_by_file(options, config);
-    }
-    for (std::uint32_t node = 0; node < options.nodes; ++node) {
-        if ((config.listed & mask_of(node)) != 0) {
-            layout.nodes[id_of(node)] = {config.votes.of(node),
-                                         {{totem::LinkId{0}, std::to_string(node)}},
-                                         (config.asleep & mask_of(node)) != 0};
-        }
-        if ((config.listed & config.keepers & mask_of(node)) != 0) {
-            layout.nodes[id_of(node)].own_votes = config.own_votes.of(node);
-        }
-    }
-    return layout;
-}
 
 void ConfigEditor::begin(Instant now, const Fault& fault, std::uint32_t index) {
     if (const auto* edit = fault.as<fault::EditByHand>()) {
@@ -346,6 +328,20 @@ bool ConfigEditor::start_removal(Instant now, Edit& edit, std::uint32_t on) {
     return false;
 }
 
+bool ConfigEditor::start_repair(Edit& edit, std::uint32_t on) {
+    const ClusterConfig from = config_in(shared_text(on), world_.options);
+    auto repair = device_steps_.plan_repair(from);
+    if (!repair || has_rejected_file(node(on)) || (from.listed & mask_of(on)) == 0) {
+        return true;
+    }
+    // pvecm add first waits for the new node.
+    if (!edit.fault.is<fault::AddNode>() || observe(on).members.contains(id_of(edit.node))) {
+        run_.emplace(Run{change::Change(std::move(repair->request)), on, node(on).life(), from,
+                         repair->target});
+    }
+    return false;
+}
+
 bool ConfigEditor::start(Instant now, Edit& edit) {
     const auto* const device = edit.fault.as<fault::SetDevice>();
     const std::uint32_t count = world_.options.nodes;
@@ -353,11 +349,15 @@ bool ConfigEditor::start(Instant now, Edit& edit) {
     const NodeMask target = mask_of(edit.node);
     for (std::uint32_t step = 0; step < count; ++step) {
         const std::uint32_t on = (edit.node + step) % count;
-        if (drops_device(edit.fault) && answers(on)) {
+        if (drops_device(edit.fault) && answers(on) &&
+            !config_in(shared_text(on), world_.options).device_paused) {
             return start_removal(now, edit, on);
         }
         if (!can_write(on) || (removes && on == edit.node)) {
             continue;
+        }
+        if (edit.repairs) {
+            return start_repair(edit, on);
         }
         const ClusterConfig from = config_in(shared_text(on), world_.options);
         ClusterConfig to = from;
@@ -382,7 +382,11 @@ bool ConfigEditor::start(Instant now, Edit& edit) {
             return true;
         }
         request.to = layout_of(world_.options, to);
-        request.written = !edit.fault.is<fault::EditOptions>() && to.same_votes(from);
+        if (!device_steps_.admits(now, request, observe(on))) {
+            return true;
+        }
+        request.written = !edit.fault.is<fault::EditOptions>() && to.same_votes(from) &&
+                          to.device_paused == from.device_paused;
         if (removes) {
             node(edit.node).switch_off(now);
         }
@@ -441,17 +445,27 @@ bool ConfigEditor::proceed(Instant now, Edit& edit, Run& run) {
                                      std::to_string(static_cast<unsigned>(refusal->why.kind)));
         return true;
     } else if (std::holds_alternative<change::Done>(action)) {
-        if (edit.fault.is<fault::AddNode>()) {
-            switch_on(now, edit.node, on.config_host()->core()->setup().text);
-        } else if (edit.fault.is<fault::SetDevice>() && !drops_device(edit.fault)) {
-            stopped_devices_ = 0;
-        } else if (run.survived != 0 && (run.off & running()) == 0) {
-            world_.recorder.publish(QuorumInput{
-                {now, run.on, run.life}, QuorumInput::Kind::kDeviceRemoved, run.survived});
-        }
-        return true;
+        return finish(now, edit, run);
     }
     return false;
+}
+
+bool ConfigEditor::finish(Instant now, Edit& edit, const Run& run) {
+    if (edit.repairs) {
+        return true;
+    }
+    if (edit.fault.is<fault::AddNode>()) {
+        switch_on(now, edit.node, node(run.on).config_host()->core()->setup().text);
+    } else if (edit.fault.is<fault::SetDevice>() && !drops_device(edit.fault)) {
+        stopped_devices_ = 0;
+    } else if (run.survived != 0 && (run.off & running()) == 0) {
+        world_.recorder.publish(
+            QuorumInput{{now, run.on, run.life}, QuorumInput::Kind::kDeviceRemoved, run.survived});
+    }
+    edit.repairs = edit.fault.is<fault::AddNode, fault::RemoveNode>() &&
+                   device_steps_.plan_repair(run.target).has_value();
+    run_.reset();
+    return !edit.repairs;
 }
 
 void ConfigEditor::switch_on(Instant now, std::uint32_t index, const std::string& file) {

@@ -11,14 +11,13 @@
 #include <string>
 
 #include "reconfig/change/change.h"
+#include "sim/cluster/device_steps.h"
+#include "sim/cluster/layout.h"
 #include "sim/cluster/plan_check.h"
 #include "sim/model/schedule.h"
 #include "sim/node/sim_node.h"
 
 namespace sim {
-
-[[nodiscard]] reconfig::change::Layout layout_of(const Options& options,
-                                                 const ClusterConfig& config);
 
 class ConfigEditor {
   public:
@@ -59,7 +58,8 @@ class ConfigEditor {
         Fault fault;
         std::uint32_t node = 0;
         Instant give_up_at{};
-        bool played = false;  // it has written a file
+        bool played = false;   // it has written a file
+        bool repairs = false;  // the node list is done, and the device's repair is left
     };
     struct Run {
         reconfig::change::Change change;
@@ -94,9 +94,12 @@ class ConfigEditor {
     // These return true when the edit is over.
     [[nodiscard]] bool start(Instant now, Edit& edit);
     [[nodiscard]] bool start_removal(Instant now, Edit& edit, std::uint32_t on);
+    [[nodiscard]] bool start_repair(Edit& edit, std::uint32_t on);
     [[nodiscard]] bool proceed(Instant now, Edit& edit, Run& run);
+    [[nodiscard]] bool finish(Instant now, Edit& edit, const Run& run);
 
     Surroundings world_;
+    DeviceSteps device_steps_{world_};
     const SimNodes* nodes_;
     NodeMask outside_;
     NodeMask stopped_devices_ = 0;

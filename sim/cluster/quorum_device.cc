@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
 #include <string_view>
 
+#include "sim/trace/config_record.h"
 #include "totem/client/fields.h"
 
 namespace sim {
@@ -86,6 +88,11 @@ void QuorumDevice::run_client(Instant now, std::uint32_t index, bool stopped) {
     if (node.paused() || find<fault::DeviceCrash>(index) != nullptr || !daemon.stack().ready()) {
         return;
     }
+    if (daemon.votes().device().dismissed()) {
+        end_dismissed_client(now, index);
+        return;
+    }
+    client.dismissed = false;
     if (stopped || daemon.config().device_removed) {
         stop_client(now, index);
         return;
@@ -133,6 +140,20 @@ void QuorumDevice::stop_client(Instant now, std::uint32_t index) {
         clients_[index] = {};
         node.ask_votequorum(now, unregister_request(),
                             QuorumInput{{now, index, node.life()}, QuorumInput::Kind::kDeviceVote});
+    }
+}
+
+// Its daemon has closed the connection. It starts again once the node is listed again.
+void QuorumDevice::end_dismissed_client(Instant now, std::uint32_t index) {
+    const Where where{now, index, (*nodes_)[index]->life()};
+    if (!clients_[index].dismissed) {
+        clients_[index] = {};
+        clients_[index].life = where.life;
+        clients_[index].dismissed = true;
+        world_.recorder.publish(QuorumInput{where, QuorumInput::Kind::kDeviceVote});
+        world_.recorder.tell_checkers(ConfigStep{where, ConfigStep::Kind::kDeviceDismissed});
+        world_.recorder.log(
+            now, "The quorum device of the removed node " + std::to_string(index + 1) + " ends");
     }
 }
 

@@ -37,6 +37,7 @@ class QuorumDevice {
         Instant polled_at{};
         bool votes = false;    // in its last poll
         bool expired = false;  // QuorumInput::Kind::kVoteExpired was published since then
+        bool dismissed = false;
     };
 
     // The fault of this kind that the node suffers now, or null.
@@ -45,6 +46,7 @@ class QuorumDevice {
     void run_client(Instant now, std::uint32_t index, bool stopped);
     void poll_late(Instant now, std::uint32_t index);
     void stop_client(Instant now, std::uint32_t index);
+    void end_dismissed_client(Instant now, std::uint32_t index);
     void ask_arbiter(Instant now, std::uint32_t index);
     void poll(Instant now, std::uint32_t index, bool votes);
 

@@ -25,6 +25,7 @@ struct ClusterConfig {
     Votes own_votes{};  // of the keepers
     bool device_removed = false;
     std::uint32_t expected_in_cmap = 0;  // it stands for the file's number until the next reload
+    bool device_paused = false;  // with `device_removed`: the file has kept the device's section
 
     // Differs between files with another version, node list or votes.
     [[nodiscard]] std::uint64_t identity() const {
@@ -69,6 +70,7 @@ struct QuorumOptions {
     std::uint32_t device_votes = 0;    // 0: no device; 1: ffsplit; more: lms
     std::uint32_t expected_votes = 0;  // 0: those of the node list and the device
     // Seeds leave these as they are.
+    bool device_upkeep = true;  // adding or removing a node pauses or resumes an ffsplit device
     std::chrono::milliseconds device_timeout{1000};
     std::chrono::milliseconds device_sync_timeout{0};  // 0: what the ring and the arbiter need
 

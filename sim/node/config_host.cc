@@ -23,6 +23,20 @@ rejoin::Endpoint endpoint_of(std::uint32_t node, totem::LinkId link) {
     return {link, totem::config::IpAddress::v4(0x0A000001U + node)};
 }
 
+// As in totemd.
+std::optional<votequorum::Removal> removal_of(const rejoin::Reconciler& core) {
+    const auto problem = core.problem();
+    if (!problem || problem->kind != rejoin::Notice::Kind::kRemoved) {
+        return std::nullopt;
+    }
+    const auto peer = core.peers().find(problem->node);
+    if (peer == core.peers().end() || !peer->second.standing) {
+        return std::nullopt;
+    }
+    const rejoin::Standing& theirs = *peer->second.standing;
+    return votequorum::Removal{theirs.is_confirmed(), !theirs.forks.empty(), theirs.has_device()};
+}
+
 }  // namespace
 
 ConfigHost::ConfigHost(const Surroundings& world, std::uint32_t node, const NodeClock& clock,
@@ -151,6 +165,7 @@ void ConfigHost::stop() {
     executor_.reset();
     core_.reset();
     machine_ = nullptr;
+    files_->removal.reset();
     in_memory_.reset();
     record_lost_ = record_lost_ || unwritten_.contains(Record::kConfirmed);
     unwritten_.clear();
@@ -243,6 +258,11 @@ void ConfigHost::step(Instant now, rejoin::Effects effects) {
     const Instant next =
         executor_->step(local, rejoin::ring_state_of(core_->setup(), machine_->ring_services()),
                         std::move(effects));
+    if (const auto removal = removal_of(*core_);
+        std::exchange(files_->removal, removal) != removal &&
+        world_.options.quorum.device_votes != 0) {
+        plan(now, Due::kCommand, static_cast<std::uint32_t>(HostCommand::kSetRemoval));
+    }
     const Instant at = std::max(clock_->world(std::min(next, local + kRingReadEvery)),
                                 now + std::chrono::microseconds{1});
     if (!step_at_ || at < *step_at_) {

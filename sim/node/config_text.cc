@@ -13,6 +13,7 @@ namespace {
 constexpr std::string_view kEditMark = "# edit ";
 constexpr std::string_view kRivalMark = "# nodes or votes were changed under an override\n";
 constexpr std::string_view kNoDeviceMark = "# the quorum device was removed\n";
+constexpr std::string_view kPausedMark = "# its section stays, so it is only paused\n";
 
 }  // namespace
 
@@ -21,6 +22,7 @@ std::string config_text(const ClusterConfig& config, std::uint32_t edit) {
     std::string text = std::string(kEditMark) + to_string(edit) + '\n';
     text += config.rival ? kRivalMark : "";
     text += config.device_removed ? kNoDeviceMark : "";
+    text += config.device_paused ? kPausedMark : "";
     text += "totem {\nversion: 2\ncluster_name: simulated\ntransport: udpu\nsecauth: on\n";
     text += "config_version: " + to_string(config.version) + "\n}\nnodelist {\n";
     for (std::uint32_t node = 0; node < kNodesMax; ++node) {
@@ -53,6 +55,7 @@ ClusterConfig config_in(const std::string& text, const Options& options) {
     }
     config.rival = text.find(kRivalMark) != std::string::npos;
     config.device_removed = text.find(kNoDeviceMark) != std::string::npos;
+    config.device_paused = text.find(kPausedMark) != std::string::npos;
     config.device_votes = config.device_removed ? 0 : config.device_votes;
     if (text.starts_with(kEditMark)) {
         const std::string_view rest = std::string_view(text).substr(kEditMark.size());

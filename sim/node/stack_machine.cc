@@ -170,6 +170,9 @@ void StackMachine::run(HostCommand command, totem::group::Outbox& out) {
         case HostCommand::kSetFormerVotes:
             votes_.set_former_votes(files_->former_votes, out);
             return;
+        case HostCommand::kSetRemoval:
+            votes_.set_removal(files_->removal, out);
+            return;
         case HostCommand::kAskAllToReload:
             // Without room it is not asked again, and the nodes fetch the file or ask later.
             static_cast<void>(cfg_.send_reload(0, out, votequorum::ReloadCause::kAutomatic));

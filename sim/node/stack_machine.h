@@ -28,6 +28,7 @@ struct HostFiles {
     std::uint32_t tracked_votes = 0;  // ev_tracking
     std::optional<votequorum::FormerVotes::Table> former_votes{};
     totem::group::KeyName key{};  // of a sealed ring; it counts the changes
+    std::optional<votequorum::Removal> removal{};
 };
 
 // What totemd's host tells votequorum. It is the token of a HostReply step.
@@ -41,7 +42,8 @@ enum class HostCommand : std::uint8_t {
     kSetFormerVotes,
     kLoadKey,
     kReloadByHand,
-    kApplyCmap
+    kApplyCmap,
+    kSetRemoval
 };
 
 [[nodiscard]] constexpr bool reads_file(HostCommand command) {

@@ -112,7 +112,7 @@ struct QuorumKey {
 
 constexpr std::string_view kFlag = "true or false";
 constexpr std::string_view kCount = "a number from 0 to 1000000";
-constexpr std::array<QuorumKey, 10> kQuorumKeys = {{
+constexpr std::array<QuorumKey, 11> kQuorumKeys = {{
     {"votes", "a list with the votes of each node", read_votes},
     {"unlisted", "a list of node ids", read_unlisted},
     {"expected_votes", kCount,
@@ -128,6 +128,8 @@ constexpr std::array<QuorumKey, 10> kQuorumKeys = {{
      [](const TomlValue& node, Options& to) { return read_value(node, to.quorum.tracks_votes); }},
     {"device_votes", kCount,
      [](const TomlValue& node, Options& to) { return read_value(node, to.quorum.device_votes); }},
+    {"device_upkeep", kFlag,
+     [](const TomlValue& node, Options& to) { return read_value(node, to.quorum.device_upkeep); }},
 }};
 
 // Replaces the drawn options.
@@ -138,6 +140,7 @@ void read_quorum(const TomlTable& table, Options& options) {
     options.votes = {};
     options.two_node = options.wait_for_all = false;
     options.quorum = {};
+    options.quorum.device_upkeep = false;
     std::string known;
     for (const QuorumKey& key : kQuorumKeys) {
         known.append(known.empty() ? "" : ", ").append(key.name);
@@ -194,6 +197,8 @@ std::string format_quorum(const Options& options) {
     add(quorum.downscale_to != 0, "downscale_to", std::to_string(quorum.downscale_to));
     add(quorum.tracks_votes, "expected_votes_tracking", "true");
     add(quorum.device_votes != 0, "device_votes", std::to_string(quorum.device_votes));
+    add(quorum.device_upkeep && quorum.device_votes == 1 && runs_config(options), "device_upkeep",
+        "true");
     return out;
 }
 
@@ -314,6 +319,7 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
     read_priorities(table, scenario.options.networks);
     read_knet(table, scenario.options);
     scenario.options.lasting_cuts = read_lasting_cuts(table, scenario.options);
+    scenario.options.quorum.device_upkeep = false;  // as in the files of 0.10.0
     if (const auto quorum = table.table("quorum")) {
         read_quorum(*quorum, scenario.options);
     }

@@ -19,6 +19,7 @@ struct ConfigStep {
         kCopied,     // by the command that a node has named
         kAsked,      // another node has just sent this one a request for its file
         kOverruled,  // the named command that follows is to replace `file` in this node's tree
+        kDeviceDismissed,  // the node has learned of its removal, and its device's client has ended
     };
     Where where;
     Kind kind{};

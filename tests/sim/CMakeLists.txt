@@ -12,7 +12,7 @@ quorate_test(sim_checkers_test
 quorate_test(sim_world_test SEARCH
     world_test.cc
     device_files_test.cc config_test.cc config_checkers_test.cc situations_test.cc strikes_test.cc
-    played_commands_test.cc untidy_checkers_test.cc
+    played_commands_test.cc device_upkeep_test.cc untidy_checkers_test.cc
     DEPENDS quorate_sim)
 quorate_test(sim_experiment_test
     timers_test.cc shares_test.cc decisions_test.cc experiment_test.cc story_test.cc ask_test.cc
