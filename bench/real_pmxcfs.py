@@ -12,6 +12,10 @@ import harness
 import proxmox_writer
 
 Times = dict[str, float]  # in ms, by work
+# Long enough for many checkpoints of the databases, and to get past the first hundred changes of each file, which
+# cfsd's history stores one by one.
+WARM_UP_SECONDS = 3
+WRITERS_SECONDS = 10
 
 
 def program(name: str) -> str:
@@ -23,6 +27,8 @@ def program(name: str) -> str:
 def objection(options: argparse.Namespace) -> str:
     """Why the options would give no fair comparison; empty if they do."""
     if not options.pmxcfs:
+        if not options.work:
+            return "--work none needs --pmxcfs; otherwise choose with --tables"
         return "--work stat needs --pmxcfs, since the model has no files" if "stat" in options.work else ""
     for name in "tables", "beside", "sync", "no_disk":
         if getattr(options, name):
@@ -47,12 +53,13 @@ def start(cluster: harness.Cluster, path: str) -> None:
 
 def measure(cluster: harness.Cluster, replace: Callable[[int, float], dict[str, float]],
             options: argparse.Namespace) -> Times:
-    replace(max(options.writers), 1)  # makes the directories, and fills the log of the database
+    os.sync()  # what the previous cluster has left
+    replace(max(options.writers), WARM_UP_SECONDS)  # also makes the directories, and fills the log of the database
     runs = json.loads(cluster.run(options.on, "python3", proxmox_writer.__file__, "mount", str(options.seconds),
                                   *options.work, timeout=600 + len(options.work) * options.seconds))
     times = {work: statistics.median(run["times"]) for work, run in runs.items()}
     for writers in options.writers:
-        times["replace, %d at once" % writers] = 1000 / replace(writers, options.seconds)["rate"]
+        times["replace, %d at once" % writers] = 1000 / replace(writers, WRITERS_SECONDS)["rate"]
     return times
 
 
