@@ -26,9 +26,14 @@ bool gets_device_vote(const Member& member) {
     return (member.flags & totemctl::kDeviceCastsVote) != 0;
 }
 
-bool device_votes_for_all(Context& context) {
+bool all_get_device_vote(Context& context) {
     const auto view = context.cluster.look();
-    return view && std::ranges::all_of(view->members, gets_device_vote);
+    return view && device_votes_for_all(*view);
+}
+
+std::string new_setup_command(const totem::config::ClusterConfig& config) {
+    return "pvecm qdevice setup " + totem::shell_word(device_net_option(config, "host")) +
+           " -force";
 }
 
 // One run. A step that fails on one member does not keep the others from theirs, since each member
@@ -134,8 +139,8 @@ class DeviceRepair {
         if (!donor->has_certificates) {
             note(
                 "no member that was reached has the QDevice's certificates. If they are lost, "
-                "make new ones: pvecm qdevice setup " +
-                totem::shell_word(device_net_option(config, "host")) + " -force");
+                "make new ones: " +
+                new_setup_command(config));
             return;
         }
         const auto files = call(*donor->session, "read-store");
@@ -167,7 +172,7 @@ class DeviceRepair {
             switch_device(draft, request.to);
         }
         Error error = change.plan(draft, {.request = request});
-        error = error || !resumes ? error : why_qnetd_is_silent(draft.config());
+        error = error || !resumes ? error : why_qnetd_cannot_vote(draft.config());
         if (error && !request.written) {
             return *error +
                    (resumes ? "\nThe QDevice stays paused." : "\nThe QDevice is not paused yet.");
@@ -191,8 +196,8 @@ class DeviceRepair {
                 call(*member.session, paused ? "stop" : "start");
             }
         }
-        if (failures_.empty() && !paused && !device_votes_for_all(context_)) {
-            const Error silent = why_qnetd_is_silent(*config);
+        if (failures_.empty() && !paused && !all_get_device_vote(context_)) {
+            const Error silent = why_qnetd_cannot_vote(*config);
             note(silent ? silent : await_device_votes(context_, qnetd_at({}, *config).port));
         }
         if (failures_.empty()) {
@@ -215,11 +220,18 @@ class DeviceRepair {
         return device_tls(config) != totem::config::DeviceTls::kOff;
     }
 
-    static Error why_qnetd_is_silent(const totem::config::ClusterConfig& config) {
+    static Error why_qnetd_cannot_vote(const totem::config::ClusterConfig& config) {
         const QnetdAddress qnetd = qnetd_at(device_net_option(config, "host"), config);
-        const Error why = check_qnetd_answers(qnetd);
-        return why ? "cannot reach qnetd on " + totem::printable_text(qnetd.host) + ": " + *why
-                   : why;
+        if (const Error why = check_qnetd_answers(qnetd)) {
+            return "cannot reach qnetd on " + totem::printable_text(qnetd.host) + ": " + *why;
+        }
+        // A database that was made by hand may name its authority otherwise.
+        const auto authority = uses_tls(config) ? device_authority() : std::nullopt;
+        if (authority && check_qnetd(qnetd, *authority) == kQnetdHasOtherDatabase) {
+            return std::string{kQnetdHasOtherDatabase} +
+                   ". Make new certificates: " + new_setup_command(config);
+        }
+        return std::nullopt;
     }
 
     void step(const std::string& line) { steps_ << line << '\n' << std::flush; }
@@ -259,8 +271,12 @@ void fit_device_to_nodes(Context& context, std::ostream& steps,
     }
 }
 
+bool device_votes_for_all(const View& view) {
+    return std::ranges::all_of(view.members, gets_device_vote);
+}
+
 std::optional<std::string> await_device_votes(Context& context, const std::string& port) {
-    if (totem::process::wait_until([&] { return device_votes_for_all(context); },
+    if (totem::process::wait_until([&] { return all_get_device_vote(context); },
                                    std::chrono::seconds{30})) {
         return std::nullopt;
     }

@@ -26,7 +26,8 @@ struct FreshJoin {
 void fit_device_to_nodes(Context& context, std::ostream& steps,
                          const std::optional<FreshJoin>& join = {});
 
-// Waits until the device votes for every member. Returns the error.
+[[nodiscard]] bool device_votes_for_all(const View& view);
+// Waits for that. Returns the error.
 [[nodiscard]] std::optional<std::string> await_device_votes(Context& context,
                                                             const std::string& port);
 

@@ -7,6 +7,7 @@
 #include "pvecm/config_change.h"
 #include "pvecm/membership/local_state.h"
 #include "pvecm/new_file.h"
+#include "pvecm/system/run_program.h"
 #include "totem/host/config_file.h"
 
 namespace pvecm {
@@ -60,6 +61,12 @@ bool has_device_store() { return ::access(kDeviceStore, F_OK) == 0; }
 bool has_device_certificates() {
     return (store_has("cert9.db") && store_has("key4.db")) ||
            (store_has("cert8.db") && store_has("key3.db"));
+}
+
+std::optional<std::string> device_authority() {
+    const auto certificate = run_to_end(
+        {"certutil", "-L", "-a", "-n", "QNet CA", "-d", kDeviceStore}, std::chrono::seconds{30});
+    return certificate ? std::optional{*certificate} : std::nullopt;
 }
 
 Reply read_device_store() {

@@ -17,6 +17,9 @@ inline constexpr const char* kDeviceStore = "/etc/corosync/qdevice/net/nssdb";
 // Whether that has a certificate database and its key.
 [[nodiscard]] bool has_device_certificates();
 
+// The certificate of the authority that it trusts, in PEM format, if it has one by the usual name.
+[[nodiscard]] std::optional<std::string> device_authority();
+
 // Each file is a field, whose name starts with "file:".
 [[nodiscard]] Reply read_device_store();
 // Replaces the database with those fields of `files`. A power cut leaves no part of one. Returns

@@ -111,7 +111,7 @@ std::optional<std::string> check_qnetd(const QnetdAddress& qnetd, const std::str
         return "corosync-qnetd offers no TLS. Start it without '-s off'";
     }
     if (!is_issued_by(certificate, authority)) {
-        return "corosync-qnetd runs with another certificate database";
+        return kQnetdHasOtherDatabase;
     }
     return std::nullopt;
 }

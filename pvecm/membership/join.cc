@@ -8,6 +8,7 @@
 
 #include "pvecm/cfsd.h"
 #include "pvecm/change/device_repair.h"
+#include "pvecm/change/staged_change.h"
 #include "pvecm/config_change.h"
 #include "pvecm/membership/join_journal.h"
 #include "pvecm/membership/kept_guests.h"
@@ -220,6 +221,8 @@ Error Join::resume() {
     if (Error error = journal_.has("installed") ? std::nullopt : start_from_own_files()) {
         return error;
     }
+    // Its repair of the quorum device may have left the lock, for which the member would wait.
+    ClusterLock::free_abandoned(change_lock(context_));
     Message request = journal_;
     request.set("resume", "1");
     return ask_to_join(std::move(request));

@@ -93,6 +93,7 @@ totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member) {
     ClusterInfo cluster{std::move(*file),
                         static_cast<std::uint32_t>(reply->number("nodeid").value_or(0)),
                         reply->text("release"), theirs - std::clamp(theirs, before, after)};
+    cluster.device_silent = reply->has("device_silent");
     constexpr std::string_view kOffline = "offline:";
     for (const auto& field : reply->fields()) {
         if (const auto id = field.first.starts_with(kOffline)
@@ -193,7 +194,7 @@ Problems device_problems(Context& context, const ClusterInfo& cluster, const New
     const change::Layout from = layout_of(context, cluster.file.text);
     change::Layout to = from;
     to.nodes.try_emplace(self, change::Node{.votes = node.votes.value_or(1)});
-    change::Observation seen{.members = {{self, {}}}};
+    change::Observation seen{.members = {{self, {}}}, .device_voting = !cluster.device_silent};
     for (const totem::NodeId id : change::without(from.ids(), cluster.offline)) {
         seen.members.try_emplace(id);
     }
@@ -209,6 +210,11 @@ Problems device_problems(Context& context, const ClusterInfo& cluster, const New
                                "on a member: pvecm delnode " +
                                totem::shell_word(label_of(listed)));
         }
+    }
+    if (plan.silent) {
+        problems.emplace_back(
+            "the quorum device does not vote for all members, so they would lose quorum during the "
+            "join. Repair it, or first run on a member: pvecm qdevice remove");
     }
     if (plan.will_vote && !has_device_package()) {
         problems.emplace_back(

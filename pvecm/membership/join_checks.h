@@ -22,6 +22,7 @@ struct ClusterInfo {
     std::string release;
     std::int64_t clock_ahead_ms = 0;  // the member's, beyond what the round trip explains
     reconfig::change::Nodes offline = {};
+    bool device_silent = false;
 };
 [[nodiscard]] totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member);
 

@@ -6,6 +6,7 @@
 #include <ostream>
 #include <utility>
 
+#include "pvecm/change/device_repair.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/membership/udp_probe.h"
@@ -247,6 +248,9 @@ Reply answer_cluster_info(Context& context, const Message& /*request*/, Channel&
         if (!is_member(*view, totem::raw(node.id))) {
             info.set("offline:" + std::to_string(totem::raw(node.id)), "1");
         }
+    }
+    if (!device_votes_for_all(*view)) {
+        info.set("device_silent", "1");
     }
     return info;
 }

@@ -1,7 +1,7 @@
 // The member's side of `pvecm add`: the requests with which it answers the joining node.
 //
-//   cluster-info   -> config, nodeid, time (ms since 1970), release, and offline:ID for each node
-//                  that is no member
+//   cluster-info   -> config, nodeid, time (ms since 1970), release, offline:ID for each node
+//                  that is no member, and device_silent unless a device votes for all members
 //   join           name, nodeid, votes, ringN, resume, force -> config (as it will be), nodeid,
 //                  listed. Writes nothing, but holds the lock for these steps:
 //     probe          token -> silent (the digits of the networks on which nothing arrived)

@@ -33,8 +33,12 @@ DeviceAtJoin plan_device_at_join(const Layout& from, const Layout& to, const Obs
     if (const auto manual = why_device_is_manual(to)) {
         return {.manual = manual};
     }
-    return {.missing = will_vote ? Nodes{} : without(from.ids(), seen.online(from.ids())),
-            .will_vote = will_vote};
+    const totem::Votes members{to.votes_of(seen.online(from.ids())), to.expected()};
+    const bool grows = to.nodes.size() > from.nodes.size();
+    return {
+        .missing = will_vote ? Nodes{} : without(from.ids(), seen.online(from.ids())),
+        .silent = votes && grows && !seen.device_voting && !members.is_majority(totem::Tie::kLoses),
+        .will_vote = will_vote};
 }
 
 Request plan_device_repair(const Layout& file, std::uint64_t version) {

@@ -37,6 +37,8 @@ struct DeviceAtJoin {
     // Refuse: these must run or be removed first. With them missing, the device could not be
     // paused, and the cluster would need one vote more than before.
     Nodes missing = {};
+    // Refuse: the device does not vote, so the members would lack quorum until the new node runs.
+    bool silent = false;
     // The new node needs corosync-qdevice.
     bool will_vote = false;
 };

@@ -69,6 +69,24 @@ class DeviceSettings(ThirdVoteTest):
             self.lab.shell(node, "test ! -e /etc/corosync/qdevice")
         self.assertIn("No QDevice configured", self.refused(1, "qdevice", "repair"))
 
+    def test_it_stays_paused_if_qnetd_has_a_new_database(self):
+        self.begin()
+        self.add(3, 1)
+        self.allow_ssh_to_qnetd()
+        self.power_off(self.arbiter)
+        self.lab.shell(self.arbiter, "rm -r /etc/corosync/qnetd/nssdb")
+        changes.start_arbiter(self.lab, self.arbiter)
+        advice = re.search(r"pvecm (qdevice setup .*)\nThe QDevice stays paused", self.delnode(3, 1))
+        self.assert_device_is_paused([1, 2])
+        self.pvecm(1, *advice.group(1).split())
+        self.assert_device_votes([1, 2])
+
+    def test_a_pair_does_not_grow_while_its_device_is_silent(self):
+        self.begin()
+        self.power_off(self.arbiter)
+        self.wait_votes([1, 2], 3, 2)
+        self.assert_refused_unchanged(3, "add", self.lab.address(1), *self.lab.links(3), naming="would lose quorum")
+
     def test_an_offline_change_keeps_a_paused_device(self):
         self.begin()
         self.add(3, 1)

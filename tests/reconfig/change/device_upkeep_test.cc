@@ -108,6 +108,15 @@ TEST(DeviceUpkeep, AJoinThatPausesItNeedsAllNodes) {
     EXPECT_FALSE(plan.will_vote);
 }
 
+TEST(DeviceUpkeep, APairDoesNotGrowBesideASilentDevice) {
+    Observation seen = with_online(2);
+    EXPECT_TRUE(plan_device_at_join(cluster(2), resized(cluster(2), 3), seen).silent);
+    EXPECT_FALSE(plan_device_at_join(cluster(2), cluster(2), seen).silent) << "no vote changes";
+    EXPECT_FALSE(plan_device_at_join(cluster(4), resized(cluster(4), 5), with_online(4)).silent);
+    seen.device_voting = true;
+    EXPECT_FALSE(plan_device_at_join(cluster(2), resized(cluster(2), 3), seen).silent);
+}
+
 TEST(DeviceUpkeep, TheSecondAndFourthNodeNeedItsDaemon) {
     for (const std::uint32_t count : {1U, 3U}) {
         const DeviceAtJoin plan = plan_device_at_join(
