@@ -135,7 +135,7 @@ class ThirdVoteTest(sides_lab.SidesTest):
             self.assertFalse(self.lab.runs(node, QDEVICE), "corosync-qdevice on node%d" % node)
         self.wait_clients_of_qnetd([])
 
-    def run_ha(self, node: int) -> Callable[[], None]:
+    def run_ha(self, node: int) -> Callable[..., None]:
         """Starts the writes of Proxmox's HA, and five more a second.
 
         Returns a check that the node has kept quorum since, and that no write has failed or waited too long."""
@@ -145,14 +145,15 @@ class ThirdVoteTest(sides_lab.SidesTest):
         def times() -> list[float]:
             return [float(time) for time in re.findall(r"(?m)^(\S+) counter \d+$", self.lab.log_of(name))]
 
-        def check() -> None:
+        def check(longest_wait: int = LONGEST_WAIT, keeps_quorum: bool = True) -> None:
             count = len(times())
-            wait_for("another write on node%d" % node, lambda: len(times()) > count, LONGEST_WAIT)
+            wait_for("another write on node%d" % node, lambda: len(times()) > count, longest_wait)
             seen = times()
             longest = max(later - earlier for earlier, later in zip(seen, seen[1:]))
             harness.record("third_vote", self.id().split(".test_")[1], "longest wait %.1f s" % longest)
-            self.assertNotRegex(self.events(node).removeprefix(told), "quorate no|gone")
-            self.assertLessEqual(longest, LONGEST_WAIT)
-            self.assertEqual(re.findall(r"(?m)^\S+ (?:agent|counter) (?:E\w+|failed)$", self.lab.log_of(name)), [])
+            self.assertLessEqual(longest, longest_wait)
+            if keeps_quorum:
+                self.assertNotRegex(self.events(node).removeprefix(told), "quorate no|gone")
+                self.assertEqual(re.findall(r"(?m)^\S+ (?:agent|counter) (?:E\w+|failed)$", self.lab.log_of(name)), [])
         wait_for("a write on node%d" % node, times, 60)
         return check

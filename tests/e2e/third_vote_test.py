@@ -5,7 +5,6 @@ QUORATE_SHOW=1 prints each command and its output.
 """
 
 import os
-import re
 import time
 import unittest
 
@@ -194,25 +193,42 @@ class GrowAndShrink(DeviceTest):
         self.power_off(2)
         self.lose(3, [4, 5])
 
-    def test_four_shrink_while_another_node_is_off(self):
-        """The device cannot be paused until that node is back."""
+    def test_a_running_node_of_four_stays_while_another_is_off(self):
         self.begin(count=4, spare=0)
         check_writes = self.run_ha(2)
         self.lose(4, [1, 2, 3])
-        self.assertIn("pvecm qdevice repair", self.delnode(1, 2))
-        self.assertIn("node4", self.refused(2, "qdevice", "repair"))
-        self.boot(4)
-        self.assert_one_cluster([2, 3, 4])
-        self.pvecm(2, "qdevice", "repair")
-        self.assert_device_is_paused([2, 3, 4])
+        self.assertIn("start or remove node4", self.refused(2, "delnode", "node1"))
+        self.delnode(4, 2)
+        self.assert_device_is_paused([1, 2, 3])
         check_writes()
 
-    def test_three_do_not_grow_while_a_node_is_off(self):
+    def test_two_dead_nodes_of_four_are_removed(self):
+        """The device's vote keeps the other two working, so it must not be paused in between."""
+        self.begin(count=4, spare=0)
+        check_writes = self.run_ha(2)
+        self.power_off(1)
+        self.lose(4, [2, 3])
+        self.assertIn("pvecm expected N", self.refused(2, "delnode", "node1"))
+        self.pvecm(2, "expected", "3", "-yes")
+        self.delnode(1, 2)
+        self.wait_votes([2, 3], 4, 3)
+        self.delnode(4, 2)
+        self.assert_device_votes([2, 3])
+        check_writes()
+
+    def test_three_grow_while_a_node_is_off(self):
+        """The device cannot be resumed until that node is back."""
         self.grow(spare=2)
+        check_writes = self.run_ha(2)
         self.lose(1, [2, 3])
-        before = self.lab.run(2, "cat", SHARED_CONF)
-        self.assertIn("node1", self.refused(4, "add", self.lab.address(2), *self.lab.links(4)))
-        self.assertEqual(self.lab.run(2, "cat", SHARED_CONF), before)
+        self.assertIn("pvecm qdevice repair", self.add(4, 2))
+        self.wait_votes([2, 3, 4], 4, 3)
+        self.assertIn("node1", self.refused(2, "qdevice", "repair"))
+        self.boot(1)
+        self.assert_one_cluster([1, 2, 3, 4])
+        self.pvecm(2, "qdevice", "repair")
+        self.assert_device_votes([1, 2, 3, 4])
+        check_writes(keeps_quorum=False)  # two of four nodes have none until node4 starts
 
 
 @long_only
@@ -280,13 +296,14 @@ class DeadNodeBoots(DeviceTest):
         self.assert_dead_node_does_not_write()
 
     def test_it_stays_at_qnetd_during_add(self):
+        """qnetd then decides nothing, so the survivor waits 30 s for it. HA resets a node after 60 s."""
         self.lose_for_good(1)
         self.delnode(1, 2)
         self.boot_dead_node("qnetd")
         self.wait_clients_of_qnetd([1, 2])
-        self.lab.attempt(3, "pvecm", "add", self.lab.address(2), *self.lab.links(3), timeout=300)  # it may fail
+        self.pvecm(3, "add", self.lab.address(2), *self.lab.links(3))
         self.assert_dead_node_does_not_write()
-        self.check_writes()
+        self.check_writes(longest_wait=45, keeps_quorum=False)
         self.power_off(1)
         self.wait_votes([2, 3], 3, 3)
 
@@ -404,7 +421,7 @@ class PausedFile(DeviceTest):
         self.cut([1], [2], [3])
         self.start_corosync(1)
         self.start_released(2)
-        self.boot(3)
+        self.lab.start_daemons(3)
         self.wait_votes([1, 2, 3], 3, 1)
         self.lab.lab("heal", "1,2", "3")
         self.lab.wait_members([1, 2], 60)
@@ -414,7 +431,7 @@ class PausedFile(DeviceTest):
         self.wait_votes([1, 2, 3], 3, 3)
         self.write(2, "released")
         for node in 1, 2, 3:
-            self.assertTrue(re.search(r"(?m)^Flags: +Quorate *$", self.lab.tool(node, "corosync-quorumtool", "-s")))
+            self.assertRegex(self.lab.tool(node, "corosync-quorumtool", "-s"), r"(?m)^Flags: +Quorate *$")
             self.assertFalse(self.lab.runs(node, QDEVICE))
 
 
