@@ -351,6 +351,40 @@ class Cluster(move_cluster.MoveTest):
         self.exchange("corosync", "corosync")
         self.purge(1, "quorate", "quorate-totemd")
 
+    def assert_device(self, nodes, votes):
+        """The unit is enabled and runs just if the device `votes`, and all expected votes are there."""
+        lab = self.lab
+        lab.wait_members(nodes, 90)
+        lab.wait_writable(nodes, 90)
+        for node in nodes:
+            harness.wait_text("the votes of node%d" % node, lambda: lab.tool(node, "corosync-quorumtool", "-s"),
+                              re.compile(r"(?s)Expected votes: +3\n.*Total votes: +3\n"), 90)
+            self.assertEqual([lab.unit(node, "corosync-qdevice", name) for name in ("UnitFileState", "ActiveState")],
+                             ["enabled", "active"] if votes else ["disabled", "inactive"], "node%d" % node)
+
+    def test_the_device_is_paused_and_resumed_across_reboots(self):
+        lab = self.lab = self.booted(4, networks=2)
+        lab.install("corosync-qnetd", [4])
+        lab.install("quorate", [1, 2, 3])
+        lab.install("corosync-qdevice", [1, 2, 3])
+        lab.pvecm(1, "create", "lab", "-start", "-transport", "knet", *lab.links(1))
+        lab.pvecm(2, "add", lab.address(1), *lab.links(2))
+        lab.pvecm(1, "qdevice", "setup", lab.address(4))
+        lab.shell(4, "systemctl disable --now ssh")
+        self.assert_device([1, 2], votes=True)
+
+        for node, command, nodes, votes in ((3, ["add", lab.address(1), *lab.links(3)], [1, 2, 3], False),
+                                            (2, ["delnode", "node1"], [2, 3], True)):
+            lab.pvecm(node, *command)
+            self.assert_device(nodes, votes)
+            for each in nodes:
+                lab.reboot(each, power_cut=each == 3)
+            self.assert_device(nodes, votes)
+
+        # Only the device lets node3 go on, with the certificates that it got while the device was paused.
+        lab.lab("partition", "1,2", "3,4")
+        lab.wait_members([3], 90)
+
     @unittest.skipUnless(booted_machines.suite() == "bookworm", "that release has no package for this Debian")
     def test_upgrade_of_release_94bb336(self):
         lab = self.lab = self.booted(3)
