@@ -348,7 +348,7 @@ void Daemon::before_effects() {
     for (const group::ConnectionId connection : services_.take_dismissed_devices()) {
         say(Severity::kNotice, "VOTEQ",
             "This node was removed, so its quorum device is disconnected and cannot register");
-        server_.lose(connection);
+        server_.lose(connection, "is the quorum device of a removed node: disconnected");
     }
 }
 

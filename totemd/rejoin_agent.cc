@@ -67,19 +67,6 @@ reconfig::rejoin::Setup setup_of(const Configuration& configuration, const HostF
     return setup;
 }
 
-std::optional<votequorum::Removal> removal_of(const reconfig::rejoin::Reconciler& core) {
-    const auto problem = core.problem();
-    if (!problem || problem->kind != reconfig::rejoin::Notice::Kind::kRemoved) {
-        return std::nullopt;
-    }
-    const auto peer = core.peers().find(problem->node);
-    if (peer == core.peers().end() || !peer->second.standing) {
-        return std::nullopt;
-    }
-    const reconfig::rejoin::Standing& theirs = *peer->second.standing;
-    return votequorum::Removal{theirs.is_confirmed(), !theirs.forks.empty(), theirs.has_device()};
-}
-
 }  // namespace
 
 RejoinAgent::RejoinAgent(const Parts& parts, OnInstalled on_installed)

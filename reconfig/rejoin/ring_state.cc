@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "reconfig/rejoin/reconciler.h"
 #include "totem/core/votes.h"
 #include "votequorum/core/vote_reset.h"
 
@@ -64,6 +65,19 @@ bool changes_ring_state(const totem::group::Notice& notice) {
     using Kind = totem::group::Notice::Kind;
     return notice.kind == Kind::kMembershipFormed || notice.kind == Kind::kSyncCompleted ||
            notice.kind == Kind::kQuorumGained || notice.kind == Kind::kQuorumLost;
+}
+
+std::optional<votequorum::Removal> removal_of(const Reconciler& core) {
+    const auto problem = core.problem();
+    if (!problem || problem->kind != Notice::Kind::kRemoved) {
+        return std::nullopt;
+    }
+    const auto peer = core.peers().find(problem->node);
+    if (peer == core.peers().end() || !peer->second.standing) {
+        return std::nullopt;
+    }
+    const Standing& theirs = *peer->second.standing;
+    return votequorum::Removal{theirs.is_confirmed(), !theirs.forks.empty(), theirs.has_device()};
 }
 
 }  // namespace reconfig::rejoin

@@ -23,20 +23,6 @@ rejoin::Endpoint endpoint_of(std::uint32_t node, totem::LinkId link) {
     return {link, totem::config::IpAddress::v4(0x0A000001U + node)};
 }
 
-// As in totemd.
-std::optional<votequorum::Removal> removal_of(const rejoin::Reconciler& core) {
-    const auto problem = core.problem();
-    if (!problem || problem->kind != rejoin::Notice::Kind::kRemoved) {
-        return std::nullopt;
-    }
-    const auto peer = core.peers().find(problem->node);
-    if (peer == core.peers().end() || !peer->second.standing) {
-        return std::nullopt;
-    }
-    const rejoin::Standing& theirs = *peer->second.standing;
-    return votequorum::Removal{theirs.is_confirmed(), !theirs.forks.empty(), theirs.has_device()};
-}
-
 }  // namespace
 
 ConfigHost::ConfigHost(const Surroundings& world, std::uint32_t node, const NodeClock& clock,

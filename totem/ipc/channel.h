@@ -32,7 +32,8 @@ static_assert(sizeof(RecordHead) == 16);
 
 // From the protocol to the clients' thread.
 struct Outgoing {
-    bool disconnect = false;  // only message.connection counts
+    // If set, why the client is disconnected. Only message.connection counts then.
+    const char* disconnect = nullptr;
     group::ClientMessage message;
 };
 

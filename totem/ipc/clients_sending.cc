@@ -36,12 +36,12 @@ void ClientsThread::take_outgoing() {
             continue;
         }
         group::ClientMessage message = std::move(outgoing->message);
-        const bool disconnect = outgoing->disconnect;
+        const char* disconnect = outgoing->disconnect;
         channel_.outgoing.pop();
         if (found == connections_.end()) {
             give_back(std::move(message.body));
-        } else if (disconnect) {
-            doom(*found->second, "fell too far behind: disconnected");
+        } else if (disconnect != nullptr) {
+            doom(*found->second, disconnect);
         } else {
             defer_wakeups(next_wakes(*found->second));
             deliver(*found->second, std::move(message));
@@ -57,7 +57,8 @@ void ClientsThread::take_outgoing() {
 
 bool ClientsThread::next_wakes(const Connection& connection) {
     const Outgoing* next = channel_.outgoing.front();
-    return next != nullptr && next->message.connection == connection.id && !next->disconnect &&
+    return next != nullptr && next->message.connection == connection.id &&
+           next->disconnect == nullptr &&
            next->message.kind == group::ClientMessage::Kind::kEvent && !connection.batches &&
            next->message.body.size() <= kMeanwhileBytes && connection.bytes_owed < kEventsPerWakeup;
 }
@@ -84,7 +85,7 @@ bool ClientsThread::send_meanwhile() {
 // libqb sends an event's byte at once or not at all, but those that it still owes until the client
 // has taken them.
 bool ClientsThread::must_wait_for(const Connection& connection, const Outgoing& outgoing) {
-    return outgoing.disconnect || connection.bytes_left ||
+    return outgoing.disconnect != nullptr || connection.bytes_left ||
            outgoing.message.body.bytes().size() > kMeanwhileBytes;
 }
 

@@ -119,20 +119,20 @@ void Server::disarm() { channel_->protocol_bell.disarm(); }
 
 int Server::wake_fd() const { return channel_->protocol_bell.fd(); }
 
-void Server::send(group::ClientMessage message) { queue(std::move(message), false); }
+void Server::send(group::ClientMessage message) { queue(std::move(message), nullptr); }
 
-void Server::disconnect(group::ConnectionId connection) {
+void Server::disconnect(group::ConnectionId connection, const char* why) {
     group::ClientMessage message;
     message.connection = connection;
-    queue(std::move(message), true);
+    queue(std::move(message), why);
 }
 
-void Server::lose(group::ConnectionId connection) {
+void Server::lose(group::ConnectionId connection, const char* why) {
     lost_.push_back(connection);
-    disconnect(connection);
+    disconnect(connection, why);
 }
 
-void Server::queue(group::ClientMessage&& message, bool disconnect) {
+void Server::queue(group::ClientMessage&& message, const char* disconnect) {
     queued_any_ = true;
     if (message.body.empty()) {
         message.body =
@@ -149,11 +149,11 @@ void Server::queue(group::ClientMessage&& message, bool disconnect) {
     // The clients' thread is behind. It is waited for up to a bound; a client that then misses a
     // message must not go on as if it had them all.
     const bool full = unsent_.size() >= kUnsentMax || unsent_bytes_ >= kUnsentBytesMax;
-    if (!disconnect && full) {
+    if (disconnect == nullptr && full) {
         lost_.push_back(message.connection);
         message.body = {};
         message.head_size = 0;
-        disconnect = true;
+        disconnect = kFellBehind;
     }
     unsent_bytes_ += message.body.size();
     unsent_.emplace_back(std::move(message), disconnect);

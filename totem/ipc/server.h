@@ -111,9 +111,10 @@ class Server {
     // Queues for the client; flush() sends what was queued on its way.
     void send(group::ClientMessage message);
     // For a client that is too far behind, in what it reads or in what it asks; the log says so.
-    void disconnect(group::ConnectionId connection);
+    static constexpr const char* kFellBehind = "fell too far behind: disconnected";
+    void disconnect(group::ConnectionId connection, const char* why = kFellBehind);
     // The same, and take_lost() tells of it.
-    void lose(group::ConnectionId connection);
+    void lose(group::ConnectionId connection, const char* why = kFellBehind);
     void flush();
     // Messages wait for the clients' thread; wake_fd() tells when there may be room. Meanwhile
     // nothing should be taken that brings more of them.
@@ -147,14 +148,14 @@ class Server {
     void take_counters(std::span<const std::byte> record);
     // Sleeps once, at most so long.
     [[nodiscard]] bool woken_by_client(std::chrono::nanoseconds at_most);
-    void queue(group::ClientMessage&& message, bool disconnect);
+    void queue(group::ClientMessage&& message, const char* disconnect);
     void move_unsent();
 
     ServerOptions options_;
     std::unique_ptr<Channel> channel_;
     std::unique_ptr<ClientsThread> clients_;
     std::thread thread_;
-    std::deque<std::pair<group::ClientMessage, bool>> unsent_;
+    std::deque<std::pair<group::ClientMessage, const char*>> unsent_;
     std::size_t unsent_bytes_ = 0;  // of their bodies
     std::vector<group::ConnectionId> lost_;
     bool queued_any_ = false;
