@@ -70,7 +70,7 @@ const std::vector<Room>& rooms() {
         {"totemctl/engine", {"totem/core", "totem/host"}},
         {"totemctl/health",
          {"totem/core", "totem/config", "health", "totem/host", "totem/process", "totemctl/engine",
-          "cfs/control", "cfs/core"}},
+          "cfs/control", "cfs/core", "reconfig/change"}},
         {"totemctl/notify",
          {"totem/core", "totem/host", "totem/process", "health", "cfs/control", "totemctl/health",
           "totem/net/file_descriptor.h"}},
