@@ -20,6 +20,10 @@ std::vector<Step> new_certificates(const Facts& facts) {
     if (!facts.has_pvecm || host.empty() || !facts.absent().empty()) {
         return {};
     }
+    // A setup stops the device first, which one node cannot spare.
+    if (facts.nodes.size() == 1 && facts.device.follows_rule) {
+        return {{facts.self, "pvecm qdevice remove"}};
+    }
     const Step setup{facts.self, "pvecm qdevice setup " + totem::shell_word(host) + " -force"};
     return device_awaits_pause(facts) ? std::vector{device_repair(facts), setup}
                                       : std::vector{setup};

@@ -19,9 +19,6 @@ namespace pvecm {
 
 namespace {
 
-constexpr const char* kProcedureByHand =
-    ". Run 'pvecm qdevice remove', and set it up again if the number of nodes is even";
-
 bool gets_device_vote(const Member& member) {
     return (member.flags & totemctl::kDeviceCastsVote) != 0;
 }
@@ -60,13 +57,14 @@ class DeviceRepair {
             return "No QDevice configured! To add one: pvecm qdevice setup ADDRESS";
         }
         if (const auto why = why_device_is_manual(file)) {
-            return manual_device_text(*why) + kProcedureByHand;
+            return manual_device_text(*why);
         }
         // Without quorum there is no lock, and starting the daemons may bring quorum back.
         if (change.lock_error() && seen->writable) {
             return change.lock_error();
         }
         const auto request = plan_device_repair(file, draft->config().totem.config_version);
+        all_online_ = cluster->offline.empty();
         reach_members(*cluster);
         share_certificates(draft->config());
         if (request.to.device_votes != 0) {
@@ -84,6 +82,7 @@ class DeviceRepair {
   private:
     struct Reached {
         std::string name;
+        std::string authority;  // of its certificates; empty if that is unknown
         RemoteHost* session = nullptr;
         bool has_package = false;
         bool has_certificates = false;
@@ -96,7 +95,10 @@ class DeviceRepair {
     std::optional<Message> call(RemoteHost& session, const char* step, Message request = {}) {
         request.set("step", step);
         Reply reply = session.call("qdevice", std::move(request), kDeviceStepTimeout);
-        note(reply ? Error{} : reply.error());
+        const bool is_old = !reply && reply.error().find("unknown step") != std::string::npos;
+        note(reply    ? Error{}
+             : is_old ? session.name() + " has an older Quorate. Upgrade it"
+                      : reply.error());
         return reply ? std::optional{std::move(*reply)} : std::nullopt;
     }
 
@@ -121,8 +123,10 @@ class DeviceRepair {
             const bool has_vote = view && std::ranges::any_of(view->members, [&](const auto& one) {
                                       return one.id == node.id && gets_device_vote(one);
                                   });
-            const bool is_new = join_ && &node == &cluster.nodes.front();
-            members_.push_back({label_of(node), session, state->has("package"),
+            const bool is_new =
+                join_ && !join_->took_certificates && &node == &cluster.nodes.front();
+            members_.push_back({label_of(node), state->text("authority"), session,
+                                state->has("package"),
                                 state->has("certificates") && (!is_new || has_vote), has_vote});
         }
     }
@@ -132,24 +136,28 @@ class DeviceRepair {
         const auto donor = std::ranges::max_element(members_, {}, [](const Reached& one) {
             return std::pair{one.has_certificates, one.has_vote};
         });
-        if (donor == members_.end() || !uses_tls(config) ||
-            std::ranges::all_of(members_, &Reached::has_certificates)) {
+        if (donor == members_.end() || !uses_tls(config)) {
             return;
         }
         if (!donor->has_certificates) {
-            note(
-                "no member that was reached has the QDevice's certificates. If they are lost, "
-                "make new ones: " +
-                new_setup_command(config));
+            note(failures_.empty() ? "no member has the QDevice's certificates. If they are lost, "
+                                     "make new ones: " +
+                                         new_setup_command(config)
+                                   : "no member that was reached has the QDevice's certificates");
             return;
         }
-        const auto files = call(*donor->session, "read-store");
         for (Reached& member : members_) {
-            if (files && !member.has_certificates) {
-                step("copying the QDevice's certificates from " + donor->name + " to " +
-                     member.name);
-                member.has_certificates = call(*member.session, "write-store", *files).has_value();
+            const bool is_stale =
+                donor->has_vote && !member.has_vote && member.authority != donor->authority;
+            if (member.has_certificates && !is_stale) {
+                continue;
             }
+            step("copying the QDevice's certificates from " + donor->name + " to " + member.name);
+            // A running daemon would keep the old ones.
+            const auto files = !member.has_certificates || call(*member.session, "stop")
+                                   ? call(*donor->session, "read-store")
+                                   : std::nullopt;
+            member.has_certificates = files && call(*member.session, "write-store", *files);
         }
     }
 
@@ -175,6 +183,9 @@ class DeviceRepair {
         error = error || !resumes ? error : why_qnetd_cannot_vote(draft.config());
         if (error && !request.written) {
             return *error +
+                   (all_online_ ? ""
+                                : "\nStart that node. If it is gone for good, remove it with pvecm "
+                                  "delnode.") +
                    (resumes ? "\nThe QDevice stays paused." : "\nThe QDevice is not paused yet.");
         }
         if (!error && !request.written) {
@@ -207,8 +218,10 @@ class DeviceRepair {
 
     static std::string result_text(const totem::config::ClusterConfig& config) {
         if (config.quorum.device.model.empty()) {
-            return "The QDevice is paused, because " + std::to_string(config.nodes.size()) +
-                   " nodes need no deciding vote.";
+            return config.nodes.size() == 1
+                       ? "The QDevice stays paused until a second node joins."
+                       : "The QDevice is paused, because " + std::to_string(config.nodes.size()) +
+                             " nodes need no deciding vote.";
         }
         return config.nodes.size() == 1
                    ? "The QDevice votes, and this node needs that vote for quorum. Add a node, or "
@@ -242,6 +255,7 @@ class DeviceRepair {
     std::optional<FreshJoin> join_;
     std::deque<RemoteHost> sessions_;
     std::vector<Reached> members_;
+    bool all_online_ = true;
     std::string failures_;  // lines
 };
 
@@ -263,12 +277,25 @@ void fit_device_to_nodes(Context& context, std::ostream& steps,
     const auto why = why_device_is_manual(file);
     if (!why) {
         if (const auto error = DeviceRepair(context, steps, true, join).run()) {
-            context.err << "the node list is changed, but the QDevice is not ready for it:\n"
+            context.err << "the node list is changed, but the QDevice's repair is unfinished:\n"
                         << *error << '\n';
         }
     } else if (reconfig::change::needs_device_by_hand(file)) {
-        context.err << manual_device_text(*why) << kProcedureByHand << '\n';
+        context.err << manual_device_text(*why) << '\n';
     }
+}
+
+bool start_device_with(Context& context, const Message& files) {
+    const auto config = installed_config(context);
+    if (!config || device_kind(*config) != totem::config::DeviceKind::kFfsplit ||
+        has_paused_device(*config) || !has_device_package()) {
+        return false;
+    }
+    if (device_tls(*config) != totem::config::DeviceTls::kOff &&
+        (!files.has("certificates") || write_device_store(files))) {
+        return false;
+    }
+    return !context.daemons.start(Daemon::kQdevice);
 }
 
 bool device_votes_for_all(const View& view) {

@@ -12,10 +12,11 @@
 
 namespace pvecm {
 
-// Of a node that has just joined. Any certificates that it has are another cluster's.
+// Of a node that has just joined.
 struct FreshJoin {
     totem::NodeId member = totem::kNoNode;  // the node that it is still logged in to, if any
     RemoteHost* session = nullptr;
+    bool took_certificates = false;  // otherwise any that it has are another cluster's
 };
 
 // Prints a line for each change, and the result. Returns the error.
@@ -25,6 +26,11 @@ struct FreshJoin {
 // the command has done its job by then, what is left to do is only a warning.
 void fit_device_to_nodes(Context& context, std::ostream& steps,
                          const std::optional<FreshJoin>& join = {});
+
+// For a joining node, once it is in the cluster's ring. If the device votes, the node takes the
+// certificates in `files`, from read_device_store(), and starts its daemon. So it has quorum even
+// if another node fails now. Returns whether it did; the repair that ends the join says why not.
+[[nodiscard]] bool start_device_with(Context& context, const Message& files);
 
 [[nodiscard]] bool device_votes_for_all(const View& view);
 // Waits for that. Returns the error.

@@ -27,7 +27,7 @@ QnetdAddress qnetd_at(const std::string& host, const totem::config::ClusterConfi
 bool device_stays_paused(const totem::config::ClusterConfig& config) {
     return has_paused_device(config) &&
            device_kind(config) == totem::config::DeviceKind::kFfsplit &&
-           !reconfig::change::device_should_vote(config.nodes.size());
+           !reconfig::change::device_should_vote(config.nodes.size(), true);
 }
 
 void set_device(ConfigChange& change, const std::string& host) {
@@ -72,13 +72,21 @@ void switch_device(ConfigChange& change, const reconfig::change::Layout& target)
 std::string manual_device_text(reconfig::change::ManualDevice why) {
     using reconfig::change::ManualDevice;
     const std::string text = "pvecm cannot fit the quorum device to the node list";
+    const std::string by_hand =
+        "'pvecm qdevice remove' on a member, and set the device up again once the number of nodes "
+        "is even";
     if (why == ManualDevice::kSleep) {
-        return text + " while a node is asleep";
+        return text +
+               " while a node is asleep. Wake it, and then repeat 'pvecm add' or run 'pvecm "
+               "qdevice repair'. Or else run " +
+               by_hand;
     }
-    return text + (why == ManualDevice::kUnequalVotes
-                       ? ", because not every node has exactly one vote"
-                       : ", because that needs 'algorithm: ffsplit', 'votes: 1', and no option "
-                         "such as two_node");
+    return text +
+           (why == ManualDevice::kUnequalVotes
+                ? ", because not every node has exactly one vote"
+                : ", because that needs 'algorithm: ffsplit', 'votes: 1', and no option "
+                  "such as two_node") +
+           ". Run " + by_hand;
 }
 
 }  // namespace pvecm

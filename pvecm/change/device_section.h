@@ -23,7 +23,7 @@ void remove_device_section(ConfigChange& change);
 // Pauses or resumes the device, so that it has the votes of `target`.
 void switch_device(ConfigChange& change, const reconfig::change::Layout& target);
 
-// "pvecm does not look after this quorum device, because ...", without a full stop.
+// The reason, and the procedure that is left.
 [[nodiscard]] std::string manual_device_text(reconfig::change::ManualDevice why);
 
 }  // namespace pvecm

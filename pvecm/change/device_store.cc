@@ -87,6 +87,9 @@ Reply read_device_store() {
         return totem::Unexpected{std::string{"cannot read '"} + kDeviceStore + "' - " +
                                  error.message()};
     }
+    if (has_device_certificates()) {
+        files.set("certificates", "1");
+    }
     return files;
 }
 

@@ -20,7 +20,8 @@ inline constexpr const char* kDeviceStore = "/etc/corosync/qdevice/net/nssdb";
 // The certificate of the authority that it trusts, in PEM format, if it has one by the usual name.
 [[nodiscard]] std::optional<std::string> device_authority();
 
-// Each file is a field, whose name starts with "file:".
+// Each file is a field, whose name starts with "file:". The field "certificates" is set if they are
+// a whole database.
 [[nodiscard]] Reply read_device_store();
 // Replaces the database with those fields of `files`. A power cut leaves no part of one. Returns
 // the error.

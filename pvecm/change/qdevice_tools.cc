@@ -115,6 +115,7 @@ Reply inspect_device() {
     }
     if (has_device_certificates()) {
         state.set("certificates", "1");
+        state.set("authority", device_authority().value_or(""));
     }
     return state;
 }

@@ -27,6 +27,14 @@ namespace pvecm {
 namespace membership {
 namespace {
 
+Error stop_device_daemon(Context& context) {
+    if (!context.daemons.is_running(Daemon::kQdevice)) {
+        return std::nullopt;
+    }
+    const Error error = context.daemons.set_enabled(Daemon::kQdevice, false);
+    return error ? error : context.daemons.stop(Daemon::kQdevice);
+}
+
 // Whether the others know that this node is gone. Without quorum it cannot tell them.
 totem::Result<bool, std::string> leave_node_list(Context& context) {
     const auto view = context.cluster.look();
@@ -50,6 +58,10 @@ totem::Result<bool, std::string> leave_node_list(Context& context) {
     context.out << "removing this node from the node list\n" << std::flush;
     const std::string name = self->name.empty() ? self->addresses.front().text : self->name;
     if (const Error error = remove_node(context, {name})) {
+        return totem::Unexpected{*error};
+    }
+    // While this node's old node list is at qnetd, the others wait for the device's vote.
+    if (const Error error = stop_device_daemon(context)) {
         return totem::Unexpected{*error};
     }
     // A node that is still a member when the others reload stays in their expected votes, so it
@@ -104,11 +116,7 @@ Error remove_cluster_files(Context& context, const Purge& purge) {
 // The host's corosync.conf goes last, so that an interrupted run can be repeated.
 Error separate(Context& context, const LocalState& state, const Purge& purge) {
     context.out << "stopping cfsd and totemd\n" << std::flush;
-    Error error;
-    if (context.daemons.is_running(Daemon::kQdevice)) {
-        error = context.daemons.set_enabled(Daemon::kQdevice, false);
-        error = error ? error : context.daemons.stop(Daemon::kQdevice);
-    }
+    Error error = stop_device_daemon(context);
     error = error ? error : stop_daemons(context);
     if (error) {
         return error;

@@ -96,6 +96,12 @@ Error Join::run() {
     Error failure = finish();
     const bool joined = !failure;
     failure = failure ? failure : keep_guests();
+    if (!joined && members_need_its_vote()) {
+        return *failure +
+               "\nThis node stays, because the cluster has lost another node and needs its vote. "
+               "Bring that node back, or remove it with pvecm delnode. Then repeat 'pvecm add " +
+               options_.host + '\'';
+    }
     if (failure && !journal_.has("guests_begun")) {
         return undo(*failure, copy_reason);
     }
@@ -105,7 +111,7 @@ Error Join::run() {
     // While the journal exists, so that repeating the command finishes this too.
     if (joined) {
         fit_device_to_nodes(context_, steps_,
-                            FreshJoin{totem::NodeId{cluster_.member_id}, &*member_});
+                            FreshJoin{totem::NodeId{cluster_.member_id}, &*member_, runs_device_});
     }
     if (failure) {
         return (error ? *error + '\n' : "") + *failure + '\n' + unfinished_text(context_, journal_);
@@ -333,7 +339,7 @@ Error Join::finish() {
     }
     step("starting totemd and cfsd");
     Error error = start_daemons(context_);
-    error = error ? error : wait_for_cluster();
+    error = error ? error : wait_for_cluster(*files);
     return error ? error : make_node_directory(context_, options_.node.name);
 }
 
@@ -368,11 +374,17 @@ Error Join::install(const Message& files) {
     return save_journal();
 }
 
-Error Join::wait_for_cluster() {
+Error Join::wait_for_cluster(const Message& files) {
     steps_ << "waiting for quorum..." << std::flush;
+    bool met = false;
     const auto joined = [&] {
         const auto view = context_.cluster.look();
-        return view && view->quorate && is_member(*view, cluster_.member_id);
+        const bool in_ring = view && is_member(*view, cluster_.member_id);
+        // No sooner, or this node alone could compete with the member for the device's vote.
+        if (in_ring && !std::exchange(met, true)) {
+            runs_device_ = start_device_with(context_, files);
+        }
+        return in_ring && view->quorate;
     };
     const bool quorate = totem::process::wait_until(joined, kQuorumTimeout);
     step(quorate ? "OK" : "failed");
@@ -384,6 +396,18 @@ Error Join::wait_for_cluster() {
     Error error = wait_writable(context_);
     step(error ? "failed" : "OK");
     return error;
+}
+
+// Beside a quorum device, members that have lost their quorum could not take this node off the
+// list.
+bool Join::members_need_its_vote() {
+    const auto view = context_.cluster.look();
+    if (!view || !is_member(*view, cluster_.member_id)) {
+        return false;
+    }
+    const auto others = static_cast<std::uint32_t>(view->members.size() - 1);
+    return cluster_.file.config.quorum.device.model == "net" &&
+           view->members.size() < view->listed.size() && others + 1 < view->sums.threshold;
 }
 
 Error Join::keep_guests() {

@@ -4,7 +4,7 @@
 // local state, starts the daemons, and waits. Each step can be repeated. A later run that finds the
 // journal finishes the join if the cluster lists the node, and otherwise gives the node its own
 // files back (own_files.h) and starts again. A step that fails undoes the join on both sides,
-// unless guests have been written to the cluster (kept_guests.h).
+// unless guests have been written to the cluster (kept_guests.h), or the members need its vote.
 #pragma once
 
 #include <cstdint>
@@ -65,7 +65,8 @@ class Join {
     Error ask_to_join(Message request);
     Error finish();
     Error install(const Message& files);
-    Error wait_for_cluster();
+    Error wait_for_cluster(const Message& files);
+    [[nodiscard]] bool members_need_its_vote();
     Error keep_guests();
     // For `copy_reason`, see OwnFiles::restore().
     Error undo(const std::string& why, const std::string& copy_reason);
@@ -80,6 +81,7 @@ class Join {
     ClusterInfo cluster_;
     std::uint32_t node_id_ = 0;
     bool lacks_only_trust_ = false;
+    bool runs_device_ = false;
     Message offer_;    // the reply to "join"
     Message journal_;  // empty without one; see join_journal.h
 };

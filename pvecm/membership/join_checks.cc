@@ -200,7 +200,7 @@ Problems device_problems(Context& context, const ClusterInfo& cluster, const New
     }
     const change::DeviceAtJoin plan = plan_device_at_join(from, to, seen);
     if (plan.manual) {
-        return {manual_device_text(*plan.manual) + ". Run 'pvecm qdevice remove' there first"};
+        return {manual_device_text(*plan.manual)};
     }
     Problems problems;
     for (const auto& listed : nodes_of(context, cluster.file.text)) {

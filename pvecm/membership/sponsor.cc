@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "pvecm/change/device_repair.h"
+#include "pvecm/change/device_store.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/membership/udp_probe.h"
@@ -131,7 +132,13 @@ class Admission {
             text_ = change_.written()->text;
             context_.host.log("adding node " + node_.name + " to cluster");
         }
-        return Message{{"config", text_}, {"key", *key}};
+        // If they cannot be read, the repair that ends the join says so.
+        const bool has_device = file && !file->config.quorum.device.model.empty();
+        const Reply certificates = has_device ? read_device_store() : Message{};
+        Message files = certificates ? *certificates : Message{};
+        files.set("config", text_);
+        files.set("key", *key);
+        return files;
     }
 
     [[nodiscard]] bool listed() const { return placement_.listed; }

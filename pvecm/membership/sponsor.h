@@ -5,7 +5,8 @@
 //   join           name, nodeid, votes, ringN, resume, force -> config (as it will be), nodeid,
 //                  listed. Writes nothing, but holds the lock for these steps:
 //     probe          token -> silent (the digits of the networks on which nothing arrived)
-//     commit         -> config, key. The node is listed, and the members have reloaded
+//     commit         -> config, key, and the certificates of a quorum device that votes. The node
+//                    is listed, and the members have reloaded
 //     done           releases the lock, as does the end of the session
 //   withdraw       name: removes a node whose join failed, and whose daemons are stopped
 #pragma once

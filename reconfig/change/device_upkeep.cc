@@ -20,13 +20,14 @@ std::optional<ManualDevice> why_device_is_manual(const Layout& layout) {
 }
 
 bool needs_device_by_hand(const Layout& layout) {
-    const bool should_vote = layout.ffsplit && device_should_vote(layout.nodes.size());
+    const bool should_vote =
+        layout.ffsplit && device_should_vote(layout.nodes.size(), layout.device_votes == 0);
     return (layout.device_votes != 0 || should_vote) && why_device_is_manual(layout).has_value();
 }
 
 DeviceAtJoin plan_device_at_join(const Layout& from, const Layout& to, const Observation& seen) {
     const bool votes = from.device_votes != 0;
-    const bool will_vote = from.ffsplit && device_should_vote(to.nodes.size());
+    const bool will_vote = from.ffsplit && device_should_vote(to.nodes.size(), !votes);
     if (!votes && !will_vote) {
         return {};
     }
@@ -44,7 +45,7 @@ DeviceAtJoin plan_device_at_join(const Layout& from, const Layout& to, const Obs
 Request plan_device_repair(const Layout& file, std::uint64_t version) {
     TOTEM_CHECK(!why_device_is_manual(file));
     Layout to = file;
-    to.device_votes = device_should_vote(file.nodes.size()) ? 1 : 0;
+    to.device_votes = device_should_vote(file.nodes.size(), file.device_votes == 0) ? 1 : 0;
     // An explicit number includes the device's vote.
     if (file.expected_votes > file.device_votes) {
         to.expected_votes = file.expected_votes - file.device_votes + to.device_votes;

@@ -1,8 +1,9 @@
 // How a quorum device follows the node list: what `pvecm qdevice repair` does, with which `add` and
 // `delnode` end.
 //
-// An ffsplit device votes while the cluster has one node or an even number. Otherwise it is paused:
-// corosync.conf keeps its section, without the model. A new node list and a pause or resumption are
+// An ffsplit device votes while the cluster has an even number of nodes, and goes on for the one
+// that remains of a pair. Otherwise it is paused: corosync.conf keeps its section, without the
+// model. A new node list and a pause or resumption are
 // two files. Each moves one vote, so the quorums of consecutive files overlap.
 #pragma once
 
@@ -14,8 +15,9 @@
 
 namespace reconfig::change {
 
-[[nodiscard]] constexpr bool device_should_vote(std::size_t nodes) {
-    return nodes == 1 || nodes % 2 == 0;
+// One node would have no quorum from a resumption until the device votes, and gains nothing by it.
+[[nodiscard]] constexpr bool device_should_vote(std::size_t nodes, bool is_paused = false) {
+    return nodes == 1 ? !is_paused : nodes % 2 == 0;
 }
 
 // Why the rule does not hold, so that the administrator removes the device and sets it up again.

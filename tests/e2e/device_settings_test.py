@@ -7,7 +7,7 @@ import unittest
 import changes
 import harness
 from harness import wait_for
-from machines import CONF, SHARED_CONF
+from machines import CONF, SHARED_CONF, TOOLS
 from third_vote_lab import CERTIFICATES, QDEVICE, ThirdVoteTest
 
 ON_A_TERMINAL = 'script -qec "stty rows 24 cols 80; %s" /dev/null'
@@ -86,6 +86,65 @@ class DeviceSettings(ThirdVoteTest):
         self.power_off(self.arbiter)
         self.wait_votes([1, 2], 3, 2)
         self.assert_refused_unchanged(3, "add", self.lab.address(1), *self.lab.links(3), naming="would lose quorum")
+
+    def lose_a_node_during_add(self):
+        """Returns the exit status and the output of the command."""
+        command = self.lab.background(3, "pvecm", "add", self.lab.address(2), *self.lab.links(3))
+        while "Join request OK" not in (line := command.stdout.readline()):
+            self.assertTrue(line)
+        self.power_off(1)
+        said = command.communicate(timeout=200)[0]
+        return command.returncode, said
+
+    def test_a_node_of_the_pair_dies_during_add(self):
+        self.begin()
+        status, said = self.lose_a_node_during_add()
+        self.assertEqual(status, 0, said)
+        self.assertIn("pvecm delnode", said)
+        self.wait_votes([2, 3], 4, 3)
+        self.delnode(1, 2)
+        self.assert_device_votes([2, 3])
+
+    def test_the_same_while_the_new_node_lacks_the_package(self):
+        self.begin()
+        self.lab.shell(3, "mkdir /run/away; mv %s/corosync-qdevice* /run/away" % TOOLS)
+        status, said = self.lose_a_node_during_add()
+        self.assertEqual(status, 255, said)
+        self.assertIn("This node stays", said)
+        self.wait_votes([2], 4, 3)
+        self.delnode(1, 2)
+        self.lab.shell(3, "mv /run/away/* " + TOOLS)
+        self.pvecm(3, "add", self.lab.address(2))
+        self.assert_device_votes([2, 3])
+
+    def test_a_node_that_leaves_a_pair_first_leaves_qnetd(self):
+        self.begin(spare=0)
+        check_writes = self.run_ha(2)
+        command = self.lab.background(1, "pvecm", "leave", "-yes")
+        wait_for("the end of its corosync-qdevice", lambda: not self.lab.runs(1, QDEVICE), 60)
+        self.assertEqual(self.lab.members(1)[2], (1, 2), "it has stayed until the ring had changed")
+        self.assertIn("pvecm qdevice repair", command.communicate(timeout=120)[0])
+        check_writes()
+        self.assert_device_votes([2])
+
+    def test_it_stays_paused_for_the_last_of_three_nodes(self):
+        self.begin()
+        self.add(3, 1)
+        self.power_off(1, 3)
+        self.wait_votes([2], 3, 1)
+        self.pvecm(2, "expected", "1", "-yes")
+        self.delnode(1, 2, "-yes")
+        self.assertIn("stays paused until a second node", self.delnode(3, 2, "-yes"))
+        self.assert_device_is_paused([2])
+        self.assertNotIn("qdevice_paused", self.problems(2))
+
+    def test_certificates_of_another_authority_are_replaced(self):
+        self.begin(spare=0)
+        self.lab.stop_daemons(1, [QDEVICE])
+        self.lab.shell(1, "cd %s; rm *.db; certutil -N --empty-password -d ." % CERTIFICATES)
+        self.wait_votes([1], 3, 2)
+        self.assertIn("from node2 to node1", self.pvecm(2, "qdevice", "repair"))
+        self.assert_device_votes([1, 2])
 
     def test_an_offline_change_keeps_a_paused_device(self):
         self.begin()

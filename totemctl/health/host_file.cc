@@ -71,7 +71,7 @@ void read_key_facts(const totem::config::ClusterConfig& file, ::health::ConfigFa
     return {.paused = has_paused_device(file),
             .ffsplit = layout.ffsplit,
             .follows_rule = !file.nodes.empty() && !change::why_device_is_manual(layout),
-            .should_vote = change::device_should_vote(file.nodes.size())};
+            .should_vote = change::device_should_vote(file.nodes.size(), has_paused_device(file))};
 }
 
 void read_device_facts(const totem::config::ClusterConfig& file, const Keys& keys,

@@ -108,6 +108,11 @@ TEST(DeviceUpkeep, AJoinThatPausesItNeedsAllNodes) {
     EXPECT_FALSE(plan.will_vote);
 }
 
+TEST(DeviceUpkeep, OneNodeLeavesItAsItIs) {
+    EXPECT_TRUE(plan_device_repair(resized(cluster(2), 1), 1).written);
+    EXPECT_TRUE(plan_device_repair(resized(cluster(3), 1), 1).written);
+}
+
 TEST(DeviceUpkeep, APairDoesNotGrowBesideASilentDevice) {
     Observation seen = with_online(2);
     EXPECT_TRUE(plan_device_at_join(cluster(2), resized(cluster(2), 3), seen).silent);
