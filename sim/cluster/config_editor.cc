@@ -342,11 +342,47 @@ bool ConfigEditor::start_repair(Edit& edit, std::uint32_t on) {
     return false;
 }
 
-bool ConfigEditor::start(Instant now, Edit& edit) {
+bool ConfigEditor::start_change(Instant now, Edit& edit, std::uint32_t on) {
     const auto* const device = edit.fault.as<fault::SetDevice>();
-    const std::uint32_t count = world_.options.nodes;
     const bool removes = edit.fault.is<fault::RemoveNode>();
     const NodeMask target = mask_of(edit.node);
+    const ClusterConfig from = config_in(shared_text(on), world_.options);
+    ClusterConfig to = from;
+    change::Request request{
+        .from = layout_of(world_.options, from), .version = from.version, .to = {}};
+    if (const auto* set = edit.fault.as<fault::SetVotes>()) {
+        to.votes.give(edit.node, set->votes);
+    } else if (device != nullptr) {
+        edit_device(*device, world_.options, to);
+        request.concerns_all = true;
+    } else if (removes) {
+        to.listed &= ~target;
+        request.off = {id_of(edit.node)};
+    } else if (edit.fault.is<fault::AddNode>()) {
+        to.listed |= target;
+        request.joining = id_of(edit.node);
+    }
+    // pvecm builds on no file that this host has rejected.
+    if (to.node_votes() == 0 || has_rejected_file(node(on)) || (from.listed & mask_of(on)) == 0 ||
+        (request.joining != totem::kNoNode && (outside_ & target) == 0)) {
+        return true;
+    }
+    request.to = layout_of(world_.options, to);
+    if (!device_steps_.admits(now, request, observe(on))) {
+        return true;
+    }
+    request.written = !edit.fault.is<fault::EditOptions>() && to.same_votes(from) &&
+                      to.device_paused == from.device_paused;
+    if (removes) {
+        node(edit.node).switch_off(now);
+    }
+    run_.emplace(Run{change::Change(std::move(request)), on, node(on).life(), from, to});
+    return false;
+}
+
+bool ConfigEditor::start(Instant now, Edit& edit) {
+    const std::uint32_t count = world_.options.nodes;
+    const bool removes = edit.fault.is<fault::RemoveNode>();
     for (std::uint32_t step = 0; step < count; ++step) {
         const std::uint32_t on = (edit.node + step) % count;
         if (drops_device(edit.fault) && answers(on) &&
@@ -356,42 +392,7 @@ bool ConfigEditor::start(Instant now, Edit& edit) {
         if (!can_write(on) || (removes && on == edit.node)) {
             continue;
         }
-        if (edit.repairs) {
-            return start_repair(edit, on);
-        }
-        const ClusterConfig from = config_in(shared_text(on), world_.options);
-        ClusterConfig to = from;
-        change::Request request{
-            .from = layout_of(world_.options, from), .version = from.version, .to = {}};
-        if (const auto* set = edit.fault.as<fault::SetVotes>()) {
-            to.votes.give(edit.node, set->votes);
-        } else if (device != nullptr) {
-            edit_device(*device, world_.options, to);
-            request.concerns_all = true;
-        } else if (removes) {
-            to.listed &= ~target;
-            request.off = {id_of(edit.node)};
-        } else if (edit.fault.is<fault::AddNode>()) {
-            to.listed |= target;
-            request.joining = id_of(edit.node);
-        }
-        // pvecm builds on no file that this host has rejected.
-        if (to.node_votes() == 0 || has_rejected_file(node(on)) ||
-            (from.listed & mask_of(on)) == 0 ||
-            (request.joining != totem::kNoNode && (outside_ & target) == 0)) {
-            return true;
-        }
-        request.to = layout_of(world_.options, to);
-        if (!device_steps_.admits(now, request, observe(on))) {
-            return true;
-        }
-        request.written = !edit.fault.is<fault::EditOptions>() && to.same_votes(from) &&
-                          to.device_paused == from.device_paused;
-        if (removes) {
-            node(edit.node).switch_off(now);
-        }
-        run_.emplace(Run{change::Change(std::move(request)), on, node(on).life(), from, to});
-        break;
+        return edit.repairs ? start_repair(edit, on) : start_change(now, edit, on);
     }
     return false;
 }

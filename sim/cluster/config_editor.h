@@ -94,6 +94,7 @@ class ConfigEditor {
     // These return true when the edit is over.
     [[nodiscard]] bool start(Instant now, Edit& edit);
     [[nodiscard]] bool start_removal(Instant now, Edit& edit, std::uint32_t on);
+    [[nodiscard]] bool start_change(Instant now, Edit& edit, std::uint32_t on);
     [[nodiscard]] bool start_repair(Edit& edit, std::uint32_t on);
     [[nodiscard]] bool proceed(Instant now, Edit& edit, Run& run);
     [[nodiscard]] bool finish(Instant now, Edit& edit, const Run& run);
