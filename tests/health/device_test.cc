@@ -128,7 +128,7 @@ TEST(DeviceAdvice, DeletedCertificatesAreCopiedIfAMemberMayHaveThem) {
     }
     facts = with_ffsplit(1);
     facts.device.lacks_certificates = true;
-    EXPECT_EQ(commands_for(facts, Cause::kDeviceCertificates), setup + " | ");
+    EXPECT_EQ(commands_for(facts, Cause::kDeviceCertificates), "pvecm qdevice remove | ");
 }
 
 TEST(DeviceAdvice, LostCertificatesDoNotHideTheWayBackToQuorum) {
