@@ -52,6 +52,7 @@ TABLE = {
         Row("conflict dismiss", "Delete them?", "commands/conflict.cc"),
     ],
     "device": [Row("qdevice remove", "Is each missing node switched off", "commands/qdevice.cc")],
+    "device and quorum": [Row("delnode node2 -purge", "still reaches qnetd", "commands/delnode.cc")],
     # This question is only about the directory, and the node is removed anyway.
     "directory": [Row("delnode node2", "Also delete /etc/pve/nodes/node2", "commands/delnode.cc", status=0)],
 }
@@ -170,6 +171,9 @@ class Unconfirmed(machines.MachinesTest):
         lab.stop_daemons(2)
         lab.wait_members([1], 60, quorate=False)
         self.play("device")
+        lab.shell(1, "totemctl quorum -v 3")
+        lab.wait_members([1], 60)
+        self.play("device and quorum")
 
 
 if __name__ == "__main__":
