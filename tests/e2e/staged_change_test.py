@@ -244,7 +244,7 @@ class Device(changes.ChangeTest):
         lab.pvecm(1, "qdevice", "setup", "10.99.0.3", "-force")
         lab.stop_daemons(3, ["corosync-qnetd", "corosync-qdevic", "totemd", "cfsd"], "KILL")
         lab.wait_members([1, 2], 90, quorate=False)
-        self.assertIn("If node3 is off", self.refused(1, "qdevice", "remove"))
+        self.assertIn("If node3 is switched off", self.refused(1, "qdevice", "remove"))
         self.assertNotIn("writing to", lab.shell(1, "cat /var/log/corosync/cfsd.log"))
         self.assertTrue(killed_at(lab, 1, "mkdir", 1, "qdevice", "remove", "-yes"))
         lab.shell(1, "test -d /etc/corosync/qdevice && ! grep device " + CONF)  # half done
