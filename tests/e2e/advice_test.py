@@ -178,7 +178,7 @@ class Outages(health_lab.HealthTest):
         self.build(Row("pvecm", 3, "lms", "kept", 2, "cut"))
         self.lab.lab("partition", "1", "2,3")
         self.lab.wait_members([2, 3], 60)
-        self.assertIn("If node1 is off", self.lab.attempt(3, "pvecm", "qdevice", "remove")[2])
+        self.assertIn("If node1 is switched off", self.lab.attempt(3, "pvecm", "qdevice", "remove")[2])
         self.assertIn("device {", self.lab.run(3, "cat", CONF))
 
     def play(self, row):
