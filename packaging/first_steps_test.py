@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -24,7 +25,8 @@ class FirstSteps(unittest.TestCase):
         self.root = Path(tempfile.mkdtemp(prefix="quorate-steps-"))
         self.addCleanup(shutil.rmtree, self.root)
         subprocess.run(["cp", "--parents", "check", "packaging/need", "packaging/packages.txt", "packaging/compilers",
-                        "tests/sim/campaigns.txt", "tests/support/skipped-tests", self.root], cwd=SOURCE, check=True)
+                        "tests/sim/campaigns.txt", "tests/support/skipped-tests", "tests/support/failed-tests",
+                        self.root], cwd=SOURCE, check=True)
         self.script("tools/dpkg-query", '[ "$3" = dpkg ] && echo install ok installed')
         self.script("tools/apt-get", 'echo "apt-get $*" >&2')
         self.script("tools/sudo", '"$@"')
@@ -110,6 +112,16 @@ class FirstSteps(unittest.TestCase):
             said = self.output("./check", status=1)
             self.assertIn("failed: quick-build\n", said)
             self.assertNotIn("==== unit", said)
+
+    def test_the_end_names_the_tests_that_failed_and_why(self):
+        self.write("fails.py", "import unittest\nclass A(unittest.TestCase):\n"
+                   "    def test_b(self): self.assertLess(2, 1, 'x < y')\nunittest.main()")
+        self.write("build/CTestTestfile.cmake", "add_test(e2e_one true)\nadd_test(e2e_two %s %s/fails.py)"
+                   % (sys.executable, self.root))
+        self.script("tools/ctest", 'exec %s "$@"' % shutil.which("ctest"))
+        self.assertRegex(self.output("./check", "--fast", status=1),
+                         r"==== unit: FAILED.*\nfailed test: e2e_two\n    FAIL: test_b .*\n.*line 3, in test_b\n"
+                         r"    AssertionError: 2 not less than 1 : x < y\ntotal time")
 
     def test_the_forecast_grows_on_a_slow_machine(self):
         self.env["SECONDS"] = str(114 * 60)
