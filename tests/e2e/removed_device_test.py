@@ -8,6 +8,7 @@ import changes
 import sides_lab
 from harness import long_only, wait_for
 from machines import CONF, SHARED_CONF, TOOLS
+from third_vote_lab import QDEVICE
 
 SURVIVOR, REMOVED, ARBITER, NEW = 1, 2, 3, 4
 
@@ -44,6 +45,8 @@ class RemovedNode(sides_lab.SidesTest):
         wait_for("the news of the removal", lambda: "was removed from the cluster" in self.lab.log(REMOVED), 60)
 
     def assert_device_is_refused(self):
+        # The old one keeps its lock file for a moment after it has left qnetd.
+        wait_for("the end of its corosync-qdevice", lambda: not self.lab.runs(REMOVED, QDEVICE), 30)
         status, out, err = self.lab.attempt(REMOVED, "timeout", "20", TOOLS + "/corosync-qdevice", "-f")
         self.assertEqual(status, 1, out + err)
         self.assertIn("Can't register votequorum device. Error CS_ERR_ACCESS", out + err)
