@@ -93,10 +93,11 @@ class Restarts(unittest.TestCase):
 class FlappingLine(unittest.TestCase):
     def test_a_quarantined_node_is_explained_and_gets_another_try(self):
         cut = '{kind = "cut", between = [[3], [1, 2]], %s}'
-        # On the longer line of the first 23 s, no return is long enough for a write.
-        longer = '{kind = "degrade", between = [[3], [1, 2]], at = "1s", for = "22s", latency = "80ms"}'
-        story = distant_third_node(30, longer, cut % 'at = "3s", for = "6s", every = "6700ms", until = "20s"',
-                                   cut % 'at = "23100ms", for = "10s", every = "19500ms"')
+        # On the longer line of the first 24 s, each return is long enough for a ring, but not for a write. After a
+        # shorter one the others may simply go on without node 3. The later returns have room for HA's next attempt.
+        longer = '{kind = "degrade", between = [[3], [1, 2]], at = "1s", for = "23s", latency = "80ms"}'
+        story = distant_third_node(30, longer, cut % 'at = "3s", for = "5500ms", every = "7200ms", until = "24s"',
+                                   cut % 'at = "24600ms", for = "15s", every = "24500ms"')
         with booted(story, 75) as lab, ThreadPoolExecutor() as pool:
             played = pool.submit(lab.play, harness.now() + 1)
             harness.wait_text("the log", lambda: lab.log_of("daemon2"), "Node 3 is in quarantine, out of the ring", 40)
