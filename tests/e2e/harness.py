@@ -44,6 +44,18 @@ long_only = unittest.skipUnless(FULL, "only in ./check --long")
 CELLS = [("udpu", False), ("udp", False), ("udpu", True), ("udp", True)]
 
 
+def runs_alone(test):
+    """Decorator for a case or a class that judges time: ./check --release runs nothing beside it."""
+    test.runs_alone = True
+    return test
+
+
+def busy(test):
+    """Decorator for a case or a class that computes more than it waits: ./check --release gives it a processor."""
+    test.busy = True
+    return test
+
+
 def cell_name(transport, secauth):
     return transport + (" sealed" if secauth else "")
 
