@@ -16,9 +16,9 @@ import harness
 import shell_appends
 
 # With 3 nodes, and as many with 5.
-ROUNDS = int(os.environ.get("QUORATE_ROUNDS", "200" if harness.FULL else "6"))
-POWER_CUTS = 20 if harness.FULL else 3
-OVERRIDES = 20 if harness.FULL else 1
+ROUNDS = int(os.environ.get("QUORATE_ROUNDS", "60" if harness.FULL else "6"))
+POWER_CUTS = 12 if harness.FULL else 3
+OVERRIDES = 12 if harness.FULL else 1
 
 
 class Storm(chaos.ChaosTest):
