@@ -22,6 +22,7 @@ import unittest
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "build")))
 LAB = os.path.join(SOURCE, "tests", "support", "lab")
+BUILD_RELEASED = os.path.join(SOURCE, "tests", "support", "build-released")
 PEER = os.path.join(BUILD, "peer")
 BIN = os.path.join(BUILD, "bin")
 PVECM = os.path.join(BIN, "pvecm")
@@ -113,11 +114,10 @@ def unpack_peer():
     subprocess.run([os.path.join(SOURCE, "packaging", "unpack-peer"), PEER], check=True)
 
 
-def released(commit, *others):
-    """The directory with totemd, cfsd and these other programs of a release, which are built at the first call."""
-    directory = os.path.join(BUILD, "released" if commit == "0641bc7" else "released-" + commit)
-    subprocess.run([os.path.join(SOURCE, "tests", "support", "build-released"), directory, commit, *others], check=True)
-    return os.path.join(directory, "build", "bin")
+def released(commit, optimised=False):
+    """The directory with the programs of a release, which are built at the first call. Only optimised ones are a
+    baseline for measurements."""
+    return subprocess.check_output([BUILD_RELEASED, *["--optimised"] * optimised, commit], text=True).strip()
 
 
 class Cluster:

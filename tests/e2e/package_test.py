@@ -2,8 +2,6 @@
 """The Debian packages on machines that systemd has booted: their units, the exchange with corosync, upgrades and
 purges."""
 
-import glob
-import os
 import re
 import shutil
 import subprocess
@@ -55,12 +53,7 @@ ls -d /var/lib/corosync/ringid_* /var/log/corosync
 
 def released_package():
     """The package of release 94bb336, which is built at the first call."""
-    build = os.path.join(harness.BUILD, "released-94bb336", "build")
-    if not glob.glob(build + "/quorate_*.deb"):
-        harness.released("94bb336")
-        subprocess.run(["cmake", "--build", build], check=True, stdout=subprocess.DEVNULL)  # the tools too
-        subprocess.run([os.path.join(build, "..", "packaging", "build-deb"), "--from", build], check=True)
-    return glob.glob(build + "/quorate_*.deb")[0]
+    return subprocess.check_output([harness.BUILD_RELEASED, "--package", "94bb336"], text=True).strip()
 
 
 @harness.long_only

@@ -48,7 +48,7 @@ CERTIFICATES = {}  # archives by folder. All labs share them, since keys take lo
 
 @functools.cache
 def release():
-    return harness.released(RELEASE_COMMIT, "pvecm", "totemctl")
+    return harness.released(RELEASE_COMMIT)
 
 
 def real_pmxcfs():

@@ -2,7 +2,6 @@
 
 import base64
 import contextlib
-import os
 import statistics
 import subprocess
 from pathlib import Path
@@ -47,9 +46,8 @@ USAGE = """cd /proc/$(systemctl show --value -p MainPID cfsd)
 
 def install_release(guest, commit):
     """Its cfsd and unit replace the package's until remove_release()."""
-    folder = Path(os.environ.get("QUORATE_BUILD", TREE / "build"), "released-" + commit)
-    subprocess.run([TREE / "tests/support/build-released", folder, commit], check=True)
-    subprocess.run(["strip", "-o", work("cfsd"), folder / "build/bin/cfsd"], check=True)
+    folder = subprocess.check_output([TREE / "tests/support/build-released", "--optimised", commit], text=True).strip()
+    subprocess.run(["strip", "-o", work("cfsd"), Path(folder, "cfsd")], check=True)
     program = base64.b64encode(work("cfsd").read_bytes()).decode()
     guest.run("base64 -d | install /dev/stdin /root/cfsd; sync", program)
     template = subprocess.check_output(["git", "-C", TREE, "show", commit + ":packaging/systemd/cfsd.service.in"])
