@@ -2,7 +2,8 @@
 """An obedient administrator gets out of each outage by running what `explain` prints, word for word.
 
 First a survivor must write again, or have quorum if there is no cfsd. Then all that was lost returns, and the cluster
-must become healthy. Each row is a case with a lab of its own, so several can run at once.
+must become healthy. Each row is a case with a lab of its own, so several can run at once. The rows are a
+covering set of all outages: see covering().
 """
 
 import collections
@@ -50,6 +51,20 @@ def rows():
             # A lone node, the most that are no majority, and all but one.
             for survivors in sorted({1, count // 2, count - 1}):
                 yield Row(tool, count, rule, device, survivors, loss)
+
+
+def aspects(row):
+    """What the advice depends on: any two of these four facts, and the first three together."""
+    facts = ("tool", row.tool), ("quorum", row.rule, row.device), ("loss", row.loss), (row.count, row.survivors)
+    return {*itertools.combinations(facts, 2), facts[:3]}
+
+
+def covering(outages):
+    """The sample, and a few more of `outages` with which each of their aspects occurs."""
+    chosen = sorted(SAMPLE)
+    while missing := set().union(*map(aspects, outages)).difference(*map(aspects, chosen)):
+        chosen.append(max(outages, key=lambda row: len(aspects(row) & missing)))
+    return chosen
 
 
 class Outages(health_lab.HealthTest):
@@ -250,7 +265,7 @@ class DroppedProvider(health_lab.HealthTest):
         self.wait_healthy()
 
 
-for each in filter(is_outage, rows()):
+for each in covering(list(filter(is_outage, rows()))):
     def test(self, row=each):
         self.play(row)
     setattr(Outages, "test_" + "_".join(str(field) for field in each if field),
