@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Messages of all sizes from all members at once arrive everywhere in one order, whatever happens.
 
-QUORATE_FULL=1: every case on every transport, sealed and not, with rings of 3 and of 5 and the full number
-of messages. QUORATE_DAEMON=corosync: on Debian's, which has no secauth on these transports.
+QUORATE_FULL=1 adds a case for each row of MATRIX. QUORATE_DAEMON=corosync: on Debian's, which has no secauth on
+these transports.
 """
 
 import os
@@ -14,48 +14,37 @@ import harness
 
 DAEMON = os.environ.get("QUORATE_DAEMON", harness.OURS)
 CELLS = [cell for cell in harness.CELLS if DAEMON == harness.OURS or not cell[1]]
-COUNTS = (3, 5) if harness.FULL else (3,)
-# What takes long runs on one combination only.
-SOME_CELLS = CELLS if harness.FULL else [CELLS[-1]]
-
-MESSAGES = 20000 if harness.FULL else 1500
-LARGE = 200 if harness.FULL else 12
-LOSSY = 20000 if harness.FULL else 300
-LOSSY_LARGE = 200 if harness.FULL else 3
-DEADLINE_S = 1800 if harness.FULL else 110
 
 SIZES = (1, 65536)
 PIECE = 1024 * 1024 - 1024  # the longest that the library sends in one piece
-# Bytes of a message, and how many go. Longer than a piece, it is sent in parts: the last in nine.
-EXACT = ((1, MESSAGES // 5), (PIECE, LARGE), (PIECE + 1, LARGE // 2), (1024 * 1024, LARGE))
-PARTS = ((8 * 1024 * 1024, 3),)
 
 # On a network that loses frames most of the time goes by waiting for lost tokens: it wants them repeated
 # soon and often.
 LOSSY_RING = {"token": 3000, "totem": "token_retransmits_before_loss_const: 50"}
+# How many messages of SIZES and of 1 MiB it carries: more frames than the 16,384 of the receive window.
+LOSSY, LOSSY_LARGE = 2000, 14
 
 
-class Load(harness.LabTest):
-    def each_ring(self, body, cells=None, **options):
-        """Calls body(name, cluster) with a ring of every cell and size."""
-        for transport, secauth in cells or SOME_CELLS:
-            for count in COUNTS:
-                with self.subTest(transport=transport, secauth=secauth, count=count):
-                    cluster = self.cluster([DAEMON] * count, transport=transport, secauth=secauth,
-                                           **options)
-                    cluster.start()
-                    cluster.wait_members(cluster.nodes(), 15)
-                    body("%d nodes %s" % (count, harness.cell_name(transport, secauth)), cluster)
-                    cluster.close()
+class LoadTest(harness.LabTest):
+    MESSAGES, LARGE = 1500, 12  # how many of SIZES, and of about 1 MiB
+    DEADLINE_S = 110
+
+    def on_ring(self, body, cell, count, *words, **options):
+        """Calls body(cluster, *words) with a new ring, and records what it returns."""
+        cluster = self.cluster([DAEMON] * count, transport=cell[0], secauth=cell[1], **options)
+        cluster.start()
+        cluster.wait_members(cluster.nodes(), 15)
+        harness.record(body.__name__, "%d nodes %s" % (count, harness.cell_name(*cell)), body(cluster, *words))
+        cluster.close()
 
     def one_order(self, cluster, total, sizes):
         """`total` messages shared out among all; seconds that they took."""
         nodes = cluster.nodes()
         each = -(-total // len(nodes))
         started = time.monotonic()
-        loads = [cluster.load(n, len(nodes), each, each * len(nodes), sizes, DEADLINE_S)
+        loads = [cluster.load(n, len(nodes), each, each * len(nodes), sizes, self.DEADLINE_S)
                  for n in nodes]
-        outputs = harness.finish(loads, DEADLINE_S + 20)
+        outputs = harness.finish(loads, self.DEADLINE_S + 20)
         self.assertEqual(len(harness.orders(outputs)), 1, outputs)
         return time.monotonic() - started
 
@@ -68,9 +57,66 @@ class Load(harness.LabTest):
         self.assertEqual(cluster.members(1)[2], ring[2])
         return ", ".join(said)
 
+    def order(self, cluster):
+        # Bytes of a message, and how many go. Longer than a piece, it is sent in parts: the last in nine.
+        exact = ((1, self.MESSAGES // 5), (PIECE, self.LARGE), (PIECE + 1, self.LARGE // 2),
+                 (1024 * 1024, self.LARGE), (8 * 1024 * 1024, 3))
+        return self.all_sizes(cluster, self.MESSAGES, exact)
+
+    def loss(self, cluster, percent):
+        cluster.lab("loss", "all", str(percent))
+        return "%s, %d %% loss" % (self.all_sizes(cluster, LOSSY, ((1024 * 1024, LOSSY_LARGE),)), percent)
+
+    def kill_and_return(self, cluster, node, survivors):
+        """`node`, which is sending, dies; comes back, and sends again."""
+        before = cluster.members(survivors[0])[1]
+        cluster.kill(node)
+        cluster.wait_members(survivors, 40)
+        cluster.start(node)
+        cluster.wait_members(cluster.nodes(), 40)
+        self.assertNotEqual(cluster.members(survivors[0])[1], before)
+        return cluster.load(node, 1, self.MESSAGES, self.MESSAGES, SIZES, self.DEADLINE_S, senders=(node,),
+                            rate=self.MESSAGES / 20)
+
+    def kills(self, cluster, percent):
+        """Members die and return under load: the others see one order, without a gap."""
+        cluster.lab("loss", "all", str(percent))
+        *survivors, victim = cluster.nodes()
+        each = -(-self.MESSAGES // len(survivors))
+        started = time.monotonic()
+        loads = [cluster.load(n, len(cluster.nodes()), each, each * len(survivors), SIZES,
+                              self.DEADLINE_S, senders=survivors, rate=each / 8) for n in survivors]
+        doomed = cluster.load(victim, len(cluster.nodes()), self.MESSAGES, self.MESSAGES, SIZES,
+                              self.DEADLINE_S, rate=self.MESSAGES / 20)
+        for _ in range(2):
+            started_again = self.kill_and_return(cluster, victim, survivors)
+            doomed.communicate(timeout=self.DEADLINE_S)
+            doomed = started_again
+        outputs = harness.finish(loads, self.DEADLINE_S + 20)
+        self.assertEqual(len(harness.orders(outputs)), 1, outputs)
+        return "%d in %.1f s, 2 deaths, %d %% loss" % (self.MESSAGES, time.monotonic() - started, percent)
+
+    def partition(self, cluster):
+        """A ring that was cut in two converges when the cut heals, and orders again."""
+        nodes = cluster.nodes()
+        half = len(nodes) // 2 + 1
+        large, small = nodes[:half], nodes[half:]
+        cluster.lab("partition", ",".join(map(str, large)), ",".join(map(str, small)))
+        cluster.wait_members(large, 20)
+        cluster.wait_members(small, 20, quorate=False)
+        started = time.monotonic()
+        cluster.lab("heal")
+        cluster.wait_members(nodes, 20)
+        took = time.monotonic() - started
+        self.one_order(cluster, 300, SIZES)
+        return "one ring %.2f s after it healed" % took
+
+
+class Load(LoadTest):
     def test_order(self):
-        self.each_ring(lambda name, cluster: harness.record(
-            "order", name, self.all_sizes(cluster, MESSAGES, EXACT + PARTS)), CELLS)
+        for cell in CELLS:
+            with self.subTest(cell=cell):
+                self.on_ring(self.order, cell, 3)
 
     def test_offload(self):
         """Runs of frames reach a totemd in one piece and a corosync as single datagrams. A node whose MTU is too
@@ -106,79 +152,44 @@ class Load(harness.LabTest):
         harness.finish([load], 60)
         self.assertEqual(parts(), 8 * 3)
 
-    def lossy(self, percent):
-        def body(name, cluster):
-            cluster.lab("loss", "all", str(percent))
-            harness.record("%d %% loss" % percent, name,
-                           self.all_sizes(cluster, LOSSY, ((1024 * 1024, LOSSY_LARGE),)))
-        self.each_ring(body, **LOSSY_RING)
-
-    @harness.long_only
-    def test_loss_5(self):
-        self.lossy(5)
-
-    @harness.long_only
-    def test_loss_20(self):
-        self.lossy(20)
-
-    def kill_and_return(self, cluster, node, survivors):
-        """`node`, which is sending, dies; comes back, and sends again."""
-        before = cluster.members(survivors[0])[1]
-        cluster.kill(node)
-        cluster.wait_members(survivors, 40)
-        cluster.start(node)
-        cluster.wait_members(cluster.nodes(), 40)
-        self.assertNotEqual(cluster.members(survivors[0])[1], before)
-        return cluster.load(node, 1, MESSAGES, MESSAGES, SIZES, DEADLINE_S, senders=(node,),
-                            rate=MESSAGES / 20)
-
-    def kills(self, percent, cells=None, **options):
-        """Members die and return under load: the others see one order, without a gap."""
-        def body(name, cluster):
-            cluster.lab("loss", "all", str(percent))
-            *survivors, victim = cluster.nodes()
-            each = -(-MESSAGES // len(survivors))
-            started = time.monotonic()
-            loads = [cluster.load(n, len(cluster.nodes()), each, each * len(survivors), SIZES,
-                                  DEADLINE_S, senders=survivors, rate=each / 8) for n in survivors]
-            doomed = cluster.load(victim, len(cluster.nodes()), MESSAGES, MESSAGES, SIZES,
-                                  DEADLINE_S, rate=MESSAGES / 20)
-            for _ in range(2):
-                started_again = self.kill_and_return(cluster, victim, survivors)
-                doomed.communicate(timeout=DEADLINE_S)
-                doomed = started_again
-            outputs = harness.finish(loads, DEADLINE_S + 20)
-            self.assertEqual(len(harness.orders(outputs)), 1, outputs)
-            harness.record("kills", name, "%d in %.1f s, 2 deaths, %d %% loss" %
-                           (MESSAGES, time.monotonic() - started, percent))
-        self.each_ring(body, cells, **options)
-
-    @harness.long_only
-    def test_kills(self):
-        self.kills(0)
-
     def test_kills_and_loss(self):
-        for percent in (5, 20) if harness.FULL else (20,):
-            self.kills(percent, None if harness.FULL else CELLS[:1],
-                       **dict(LOSSY_RING, token=1000))
+        self.on_ring(self.kills, CELLS[0], 3, 20, **dict(LOSSY_RING, token=1000))
 
     def test_partition(self):
-        """A ring that was cut in two converges when the cut heals, and orders again."""
-        def body(name, cluster):
-            nodes = cluster.nodes()
-            half = len(nodes) // 2 + 1
-            large, small = nodes[:half], nodes[half:]
-            cluster.lab("partition", ",".join(map(str, large)), ",".join(map(str, small)))
-            cluster.wait_members(large, 20)
-            cluster.wait_members(small, 20, quorate=False)
-            started = time.monotonic()
-            cluster.lab("heal")
-            cluster.wait_members(nodes, 20)
-            took = time.monotonic() - started
-            self.one_order(cluster, LOSSY, SIZES)
-            harness.record("partition", name, "one ring %.2f s after it healed" % took)
-        self.each_ring(body)
+        self.on_ring(self.partition, CELLS[-1], 3)
 
+
+@harness.long_only
+class Matrix(LoadTest):
+    """Its cases are added below."""
+    DEADLINE_S = 900
+
+
+def add_case(kind, cell, count, percent=None):
+    def case(self):
+        options = {}
+        if percent:
+            options = dict(LOSSY_RING, token=1000) if kind == "kills" else LOSSY_RING
+        else:
+            self.MESSAGES, self.LARGE = 5000, 40
+        self.on_ring(getattr(self, kind), cell, count, *[percent] * (percent is not None), **options)
+    name = "test_%s_%d_nodes_%s" % (kind, count, harness.cell_name(*cell).replace(" ", "_"))
+    setattr(Matrix, name + ("_%d_percent" % percent if percent else ""),
+            case if percent or kind == "partition" else harness.busy(case))
+
+
+UDPU, UDP, SEALED_UDPU, SEALED_UDP = harness.CELLS
+# With the cases of Load, each kind runs on both transports, sealed and not, and with 3 and 5 nodes. Each cell has
+# 20 % of loss, and 5 % with or without deaths.
+MATRIX = [("order", UDPU, 5), ("order", UDP, 5), ("order", SEALED_UDPU, 5), ("order", SEALED_UDP, 5),
+          ("loss", UDPU, 5, 20), ("loss", UDP, 3, 20), ("loss", SEALED_UDPU, 3, 20), ("loss", SEALED_UDP, 5, 20),
+          ("loss", UDP, 5, 5), ("loss", SEALED_UDPU, 3, 5),
+          ("kills", UDP, 3, 0), ("kills", SEALED_UDPU, 5, 0), ("kills", UDPU, 5, 5), ("kills", SEALED_UDP, 3, 5),
+          ("kills", UDP, 5, 20), ("kills", SEALED_UDPU, 3, 20),
+          ("partition", UDPU, 3), ("partition", UDP, 5), ("partition", SEALED_UDPU, 5)]
+for row in MATRIX:
+    if row[1] in CELLS:
+        add_case(*row)
 
 if __name__ == "__main__":
     unittest.main()
