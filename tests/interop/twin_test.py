@@ -5,15 +5,16 @@ QUORATE_FULL=1 plays all stories, and `-k NAME` chooses among them. QUORATE_TWIN
 The daemons' logs of a failed story are kept in a temporary file.
 """
 
+import functools
 import os
 import re
 import sys
 import tempfile
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
+import side_by_side  # noqa: E402
 import twin_runner  # noqa: E402
 from twin_stories import SAMPLE, STORIES  # noqa: E402
 
@@ -37,31 +38,20 @@ class Table(unittest.TestCase):
                     self.assertNotEqual(scene.allowed.entry, "fast-exclusion", story.name)
 
 
-class Twins(unittest.TestCase):
-    """A case for each story. The chosen ones play in the background, and each case awaits its own."""
-    chosen = []
+class Twins(side_by_side.SideBySide):
+    """A case for each story."""
 
-    def __init__(self, method):
-        super().__init__(method)
-        self.name = method.removeprefix("test_")
-        self.chosen.append(self.name)
-
-    @classmethod
-    def setUpClass(cls):
-        pool = ThreadPoolExecutor(int(os.environ.get("QUORATE_TWINS", "6")))
-        cls.addClassCleanup(pool.shutdown, cancel_futures=True)
-        cls.plays = {name: pool.submit(twin_runner.play, BY_NAME[name]) for name in cls.chosen}
-
-    def check(self):
-        wrong, logs = self.plays[self.name].result()
+    def check(self, played):
+        wrong, logs = played
         if wrong:
-            with tempfile.NamedTemporaryFile("w", prefix="twin-%s-" % self.name, suffix=".log", delete=False) as file:
+            prefix = "twin-%s-" % self.id().rpartition(".test_")[2]
+            with tempfile.NamedTemporaryFile("w", prefix=prefix, suffix=".log", delete=False) as file:
                 file.write("\n".join([*wrong, logs]))
             self.fail("\n".join(["the logs are in " + file.name, *wrong]))
 
 
 for story_name in BY_NAME if harness.FULL else SAMPLE:
-    setattr(Twins, "test_" + story_name, Twins.check)
+    Twins.add(story_name, functools.partial(twin_runner.play, BY_NAME[story_name]), Twins.check)
 
 if __name__ == "__main__":
     unittest.main()
