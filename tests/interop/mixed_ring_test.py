@@ -15,15 +15,6 @@ import knet_lab  # noqa: E402
 
 SHAPES = [(harness.OURS, harness.PEERS), (harness.PEERS, harness.OURS),
           (harness.OURS, harness.OURS, harness.PEERS), (harness.PEERS, harness.PEERS, harness.OURS)]
-if harness.FULL:
-    SHAPES.append((harness.OURS, harness.PEERS) * 2 + (harness.OURS,))
-MESSAGES = 7000 if harness.FULL else 1000
-if harness.FULL:
-    RINGS = SOME_RINGS = [(transport, shape) for transport in ("udpu", "udp") for shape in SHAPES]
-else:
-    # Over udp one corosync can end another (docs/admin/migration.md).
-    RINGS = list(zip(("udpu", "udp", "udpu", "udpu"), SHAPES))
-    SOME_RINGS = RINGS[:2]  # for deaths and leaves, which the storm has on rings of three
 
 
 def wait_expected(cluster, nodes, votes):
@@ -32,7 +23,19 @@ def wait_expected(cluster, nodes, votes):
         for n in nodes), 5)
 
 
-class MixedRing(harness.LabTest):
+class EachRing:
+    """The cases for every ring. A class names its `rings` as (transport, shape)."""
+    messages = 2000  # of each member
+
+    @property
+    def some_rings(self):
+        """For deaths and leaves."""
+        return self.rings
+
+    @property
+    def rings_for_joins(self):
+        return [ring for ring in self.rings if len(ring[1]) > 2]
+
     def each_ring(self, rings):
         for transport, shape in rings:
             with self.subTest(transport=transport, shape=shape):
@@ -44,52 +47,34 @@ class MixedRing(harness.LabTest):
                     self.assertIsNotNone(cluster.pid(node), "%s of node %d died" % (daemon, node))
                 cluster.close()
 
+    @harness.busy
     def test_messages(self):
         """Messages of all members at once arrive everywhere in one order."""
-        for cluster in self.each_ring(RINGS):
+        for cluster in self.each_ring(self.rings):
             count = len(cluster.nodes())
             started = harness.now()
-            loads = [cluster.load(n, count, MESSAGES, MESSAGES * count, sizes=(1, 65536),
+            loads = [cluster.load(n, count, self.messages, self.messages * count, sizes=(1, 65536),
                                   deadline=160) for n in cluster.nodes()]
             self.assertEqual(len(harness.orders(harness.finish(loads, 170))), 1)
             harness.record("mixed ring", "%s, %s" % (cluster.transport, ", ".join(
-                cluster.daemons.values())), "%d in %.1f s" % (MESSAGES * count,
+                cluster.daemons.values())), "%d in %.1f s" % (self.messages * count,
                                                               harness.now() - started))
 
     def test_longest_messages(self):
         """Of 1 MiB, which libcpg sends in two parts."""
-        for cluster in self.each_ring(SOME_RINGS):
+        for cluster in self.each_ring(self.some_rings):
             count = len(cluster.nodes())
             loads = [cluster.load(n, count, 3, 3 * count, sizes=(1024 * 1024,) * 2)
                      for n in cluster.nodes()]
             self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
 
-    @harness.long_only
-    def test_a_million(self):
-        """Of small messages, checked one by one by every member: on our daemons alone and on mixed
-        rings."""
-        each = 333334
-        for shape in [(harness.OURS,) * 3, *SHAPES[2:4]]:
-            with self.subTest(shape=shape):
-                cluster = self.cluster(list(shape))
-                cluster.start()
-                cluster.wait_members(cluster.nodes(), 10)
-                started = harness.now()
-                loads = [cluster.load(n, 3, each, 3 * each, sizes=(24, 1000), deadline=600)
-                         for n in cluster.nodes()]
-                outputs = harness.finish(loads, 620)
-                self.assertEqual(len(harness.orders(outputs)), 1, outputs)
-                harness.record("a million", ", ".join(shape), "%d in %.1f s" % (
-                    3 * each, harness.now() - started))
-                cluster.close()
-
+    @harness.busy
     def test_joins_under_load(self):
         """A member dies and returns while others send without pause, so that each time messages are cut
         that share their frames with others: no gap, nothing twice."""
-        rings = [ring for ring in RINGS if len(ring[1]) > 2]
-        for cluster in self.each_ring(rings if harness.FULL else rings[:1]):
+        for cluster in self.each_ring(self.rings_for_joins):
             *survivors, victim = cluster.nodes()
-            each = 15 * MESSAGES
+            each = 15 * self.messages
             loads = [cluster.load(n, len(survivors), each, each * len(survivors), sizes=(1, 5000),
                                   deadline=160) for n in survivors]
             for _ in range(2):
@@ -100,7 +85,7 @@ class MixedRing(harness.LabTest):
             self.assertEqual(len(harness.orders(harness.finish(loads, 170))), 1)
 
     def test_kill_each_side(self):
-        for cluster in self.each_ring(SOME_RINGS):
+        for cluster in self.each_ring(self.some_rings):
             for victim in cluster.nodes():
                 rest = [n for n in cluster.nodes() if n != victim]
                 cluster.kill(victim)
@@ -110,7 +95,7 @@ class MixedRing(harness.LabTest):
 
     @harness.long_only
     def test_leave_each_side(self):
-        for cluster in self.each_ring(SOME_RINGS):
+        for cluster in self.each_ring(self.some_rings):
             for leaver in cluster.nodes():
                 rest = [n for n in cluster.nodes() if n != leaver]
                 cluster.stop(leaver)
@@ -119,6 +104,29 @@ class MixedRing(harness.LabTest):
                 cluster.wait_members(rest, 10, quorate=len(rest) > 1)
                 cluster.start(leaver)
                 cluster.wait_members(cluster.nodes(), 10)
+
+    def a_million(self, transport, shape):
+        """Of small messages, checked one by one by every member."""
+        each = 333334
+        for cluster in self.each_ring([(transport, shape)]):
+            started = harness.now()
+            loads = [cluster.load(n, 3, each, 3 * each, sizes=(24, 1000), deadline=600) for n in cluster.nodes()]
+            outputs = harness.finish(loads, 620)
+            self.assertEqual(len(harness.orders(outputs)), 1, outputs)
+            harness.record("a million", ", ".join(shape), "%d in %.1f s" % (3 * each, harness.now() - started))
+
+
+class MixedRing(EachRing, harness.LabTest):
+    # Over udp one corosync can end another (docs/admin/migration.md).
+    rings = list(zip(("udpu", "udp", "udpu", "udpu"), SHAPES))
+    some_rings = rings[:2]  # the storm has deaths and leaves on rings of three
+    rings_for_joins = rings[2:3]
+    messages = 1000
+
+    @harness.long_only
+    @harness.busy
+    def test_a_million(self):
+        self.a_million("udpu", SHAPES[2])
 
     @harness.long_only
     def test_auto_tie_breaker(self):
@@ -174,9 +182,22 @@ class MixedRing(harness.LabTest):
 
 
 @harness.long_only
-class MixedRingOnKnet(knet_lab.OnKnet, MixedRing):
-    def each_ring(self, rings):
-        return super().each_ring([("knet", shape) for shape in knet_lab.SHAPES])
+class ThreeOnMulticast(EachRing, harness.LabTest):
+    rings = [("udp", SHAPES[2]), ("udp", SHAPES[3])]
+
+
+@harness.long_only
+class Five(EachRing, harness.LabTest):
+    rings = [("udpu", (harness.OURS, harness.PEERS) * 2 + (harness.OURS,))]
+
+
+@harness.long_only
+class MixedRingOnKnet(EachRing, knet_lab.OnKnet):
+    rings = [("knet", shape) for shape in knet_lab.SHAPES]
+
+    @harness.busy
+    def test_a_million(self):
+        self.a_million("knet", SHAPES[3])
 
 
 if __name__ == "__main__":

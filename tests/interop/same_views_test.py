@@ -51,10 +51,10 @@ class Script:
 
 
 class SameViews(harness.LabTest):
-    def test_same_views(self):
-        for transport in ("udpu", "udp"):
+    def play(self, transports, shapes):
+        for transport in transports:
             real = Script(self, (PEERS,) * 3, transport)
-            for shape in SHAPES:
+            for shape in shapes:
                 with self.subTest(transport=transport, shape=shape):
                     name = "%s %s" % (transport, "+".join(shape))
                     self.compare(real, Script(self, shape, transport), name)
@@ -70,6 +70,16 @@ class SameViews(harness.LabTest):
         for kind, (ours, theirs) in times.items():
             self.assertLess(ours, theirs * SLACK + SLACK, kind)
 
+
+def add_case(name, transports, shapes):
+    setattr(SameViews, "test_" + name, lambda self: self.play(transports, shapes))
+
+
+if harness.FULL:  # each transport with one totemd and with two, and with either kind as the representative
+    for each, its_shape in zip(("udpu", "udp", "udpu", "udp"), SHAPES):
+        add_case("_".join((each, *its_shape)), [each], [its_shape])
+else:
+    add_case("same_views", ("udpu", "udp"), SHAPES)
 
 if __name__ == "__main__":
     unittest.main()

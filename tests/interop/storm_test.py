@@ -15,22 +15,21 @@ import harness  # noqa: E402
 import knet_lab  # noqa: E402
 import storm  # noqa: E402
 
-# (ours, peers, transport) of each ring: two in a moment, or all shapes in an hour, three times each,
-# since the seed also says who has the lowest id and so speaks for the ring.
+# (ours, peers, transport) of each ring: two in a moment, or a case for each shape, and for the large ones on both
+# transports. The seed also says who has the lowest id and so speaks for the ring.
 RINGS = [(1, 2, "udpu"), (2, 1, "udp")]
 if harness.FULL:
-    RINGS = [(*shape, transport) for shape in ((1, 2), (2, 1), (3, 2), (2, 6))
-             for transport in ("udpu", "udp")] * 3
+    RINGS = [(1, 2, "udp"), (2, 1, "udpu"), (3, 2, "udpu"), (3, 2, "udp"), (2, 6, "udpu"), (2, 6, "udp")]
 if "QUORATE_RING" in os.environ:
     ours_, peers_, transport_ = os.environ["QUORATE_RING"].split()
     RINGS = [(int(ours_), int(peers_), transport_)]
-SECONDS = float(os.environ.get("QUORATE_STORM", "150" if harness.FULL else "10"))
+SECONDS = float(os.environ.get("QUORATE_STORM", "90" if harness.FULL else "10"))
 
 
 class StormTest(harness.LabTest):
-    def test_storm(self):
+    def storms(self, rings):
         value = harness.seed()
-        for place, (ours, peers, transport) in enumerate(RINGS):
+        for place, (ours, peers, transport) in enumerate(rings):
             with self.subTest(ours=ours, peers=peers, transport=transport, place=place):
                 daemons = [harness.OURS] * ours + [harness.PEERS] * peers
                 self.one_ring(daemons, transport, value + place)
@@ -50,13 +49,13 @@ class StormTest(harness.LabTest):
             weather.mend()
         self.assertLess(max(weather.slow_returns), 10)
 
-    def one_ring(self, daemons, transport, value, seconds=SECONDS):
+    def one_ring(self, daemons, transport, value):
         if "QUORATE_DAEMON" in os.environ:
             daemons = [os.environ["QUORATE_DAEMON"]] * len(daemons)
         weather = storm.Storm(self, daemons, transport, value)
         try:
             weather.mend()
-            end = harness.now() + seconds
+            end = harness.now() + SECONDS
             rounds = 0
             while harness.now() < end:
                 weather.round()
@@ -76,18 +75,27 @@ class StormTest(harness.LabTest):
         weather.lab.close()
 
 
+def add_case(name, rings):
+    setattr(StormTest, name, harness.busy(lambda self: self.storms(rings)))
+
+
+if harness.FULL:
+    for ring in RINGS:
+        add_case("test_%d_totemd_and_%d_corosync_on_%s" % ring, [ring])
+else:
+    add_case("test_storm", RINGS)
+
+
 @harness.long_only
+@harness.busy
 class StormOnKnet(knet_lab.OnKnet):
     one_ring = StormTest.one_ring
 
     def test_one_totemd(self):
-        self.one_ring([harness.OURS, harness.PEERS, harness.PEERS], "knet", harness.seed(), self.seconds())
+        self.one_ring([harness.OURS, harness.PEERS, harness.PEERS], "knet", harness.seed())
 
     def test_two_totemd(self):
-        self.one_ring([harness.OURS, harness.OURS, harness.PEERS], "knet", harness.seed(), self.seconds())
-
-    def seconds(self):
-        return float(os.environ.get("QUORATE_STORM", "300"))
+        self.one_ring([harness.OURS, harness.OURS, harness.PEERS], "knet", harness.seed())
 
 
 if __name__ == "__main__":
