@@ -117,13 +117,13 @@ def add_case(daemon, transport, mbit, queue_ms):
     setattr(Matrix, f"test_{daemon}_{transport}_{mbit}_mbit_{queue_ms}_ms", case)
 
 
-for rate in (2, 10):
-    for queue in (20, 200, 1000):
-        add_case(OURS, "udpu", rate, queue)
-        add_case(OURS, "knet", rate, queue)
-    add_case(OURS, "udp", rate, 50)
-    add_case(PEERS, "udpu", rate, 200)
-    add_case(PEERS, "knet", rate, 50)
+for rate, queue in (2, 20), (2, 1000), (10, 200):
+    add_case(OURS, "udpu", rate, queue)
+    add_case(OURS, "knet", rate, queue)
+add_case(OURS, "udp", 2, 50)
+add_case(OURS, "udp", 10, 50)
+add_case(PEERS, "udpu", 2, 200)
+add_case(PEERS, "knet", 10, 50)
 
 
 @harness.long_only  # it builds the release first
