@@ -112,8 +112,7 @@ class Scenes(unittest.TestCase):
                     self.assertEqual((RECORDINGS / (name + ".txt")).read_text("utf-8"), text)
         self.each_scene(check)
 
-    @harness.long_only
-    def test_files_stay_equal_beside_0_8_0(self):
+    def assert_files_stay_equal_beside_0_8_0(self, scene):
         def equal_files(lab, step):
             lab.act(step)
             for node in step.ring:  # cfsd writes this file by itself
@@ -124,7 +123,13 @@ class Scenes(unittest.TestCase):
         old = harness.released(RELEASE_0_8)
         for node in 1, 2:  # the first makes most calls, and the second suffers the faults
             with self.subTest(old=node):
-                self.each_scene(lambda scene: play(scene, equal_files, programs={node: old}))
+                play(scene, equal_files, programs={node: old})
+
+
+for chosen in CHOSEN:
+    def case(self, scene=chosen):
+        self.assert_files_stay_equal_beside_0_8_0(scene)
+    setattr(Scenes, "test_files_stay_equal_beside_0_8_0_in_" + chosen.replace("-", "_"), harness.long_only(case))
 
 
 if __name__ == "__main__":

@@ -142,27 +142,30 @@ class FlappingLine(unittest.TestCase):
     def test_every_second_node_of_seven_is_behind_it(self):
         self.assert_majority_goes_on(7, [2, 4, 6], latency=15, down=8, up=1.7)
 
-    def assert_spares_the_others(self, seconds, *rhythms):
-        def play(latency, up, fast):
-            with booted(flapping_line(latency, up), seconds, "true" if fast == "yes" else "false") as lab:
-                lab.play(harness.now() + 1)
-                return max(lab.gap(1), lab.gap(2)), [set(ring.split()) for node in (1, 2) for ring in re.findall(
-                    r"Sync members\[\d\]:(.*)", lab.log_of("daemon%d" % node).split("Members[3]", 1)[1])]
-        with ThreadPoolExecutor(len(rhythms)) as pool:
-            for rhythm, (gap, rings) in zip(rhythms, pool.map(play, *zip(*rhythms))):
-                with self.subTest(rhythm):
-                    harness.record("flapping line", "%d ms, up %g s, fast exclusion %s" % rhythm, "gap %.1f s" % gap)
-                    self.assertLess(gap, 45)
-                    self.assertEqual(set.intersection(*rings) - {"3"}, {"1", "2"})
+    def assert_spares_the_others(self, seconds, latency, up, fast):
+        with booted(flapping_line(latency, up), seconds, "true" if fast else "false") as lab:
+            lab.play(harness.now() + 1)
+            gap = max(lab.gap(1), lab.gap(2))
+            rings = [set(ring.split()) for node in (1, 2) for ring in re.findall(
+                r"Sync members\[\d\]:(.*)", lab.log_of("daemon%d" % node).split("Members[3]", 1)[1])]
+        harness.record("flapping line", "%d ms, up %g s, fast exclusion %s" % (latency, up, "yes" if fast else "no"),
+                       "gap %.1f s" % gap)
+        self.assertLess(gap, 45)
+        self.assertEqual(set.intersection(*rings) - {"3"}, {"1", "2"})
 
-    @harness.long_only
-    def test_it_is_never_up_for_long_enough(self):
-        self.assert_spares_the_others(180, (80, 1.2, "yes"), (80, 1.2, "no"), (40, 1.2, "yes"), (40, 1.2, "no"))
 
-    @harness.long_only
-    def test_it_is_up_for_about_25_round_trips(self):
-        self.assert_spares_the_others(420, (40, 2.1, "yes"), (40, 2.25, "yes"), (40, 2.4, "yes"), (80, 4.4, "yes"),
-                                      (40, 2.3, "no"), (40, 2.6, "no"))
+def add_rhythms(title, seconds, *rhythms):
+    """A case for each (latency in ms, seconds for which the line is up, fast exclusion)."""
+    for latency, up, fast in rhythms:
+        def case(self, rhythm=(latency, up, fast)):
+            self.assert_spares_the_others(seconds, *rhythm)
+        name = "test_%s_%d_ms_away_up_%d_ms_%s" % (title, latency, round(up * 1000), "fast" if fast else "slow")
+        setattr(FlappingLine, name, harness.long_only(case))
+
+
+add_rhythms("it_is_never_up_for_long_enough", 180, (80, 1.2, True), (80, 1.2, False), (40, 1.2, True), (40, 1.2, False))
+add_rhythms("it_is_up_for_about_25_round_trips", 420, (40, 2.1, True), (40, 2.25, True), (40, 2.4, True),
+            (80, 4.4, True), (40, 2.3, False), (40, 2.6, False))
 
 
 class Firewall(unittest.TestCase):
@@ -237,6 +240,7 @@ class UnderPmxcfs(unittest.TestCase):
 
 class UnderCfsd(unittest.TestCase):
     @harness.long_only
+    @harness.runs_alone
     def test_a_silent_node_of_two_with_a_device_is_excluded_within_4_seconds(self):
         with booted(TWO_AND_A_DEVICE + "networks = 2") as lab:
             cut = timeline.silence(lab, 2)

@@ -2,7 +2,6 @@
 """twin_gaps.py reads a scenario as the simulator does, and each of its faults really stops writes."""
 
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 
 import twin_gaps
 from twin_gaps import harness
@@ -68,21 +67,6 @@ class Played(unittest.TestCase):
         self.assertEqual(gaps[3], [26, 26])
 
     @harness.long_only
-    def test_each_fault_stops_writes_until_it_ends(self):
-        def story(*faults, **top):
-            return scenario(*(fault + ', at = "5s", for = "30s"' for fault in faults), **top)
-        stories = [story('kind = "%s", nodes = 1' % kind)
-                   for kind in ("freeze", "hang", "hang-cfsd", "stop", "kill", "kill-cfsd", "interface-down")]
-        stories += [story('kind = "degrade", from = 1, ' + quality) for quality in ('loss = "100%"', 'latency = "9s"')]
-        stories += [story('kind = "network-down"', top='nodes = 3\nlength = "60s"\ncorosync = [2]'),
-                    story('kind = "device-down"', 'kind = "power-off", nodes = 2',
-                          top='nodes = 2\nlength = "70s"\nquorum.device = "ffsplit"')]
-        with ThreadPoolExecutor(4) as pool:
-            for each, gaps in zip(stories, pool.map(twin_gaps.play, stories)):
-                with self.subTest(each.text):
-                    self.assert_gaps(gaps[1], 30, each.length - 2)
-
-    @harness.long_only
     def test_slow_disks_delay_only_a_cfsd_that_waits_for_them(self):
         for fault in ('kind = "slow-disk", sync = "4s"', 'kind = "disk-stall", for = "30s"'):
             story = scenario(fault + ', nodes = "all", at = "5s"')
@@ -91,6 +75,22 @@ class Played(unittest.TestCase):
             self.assert_gaps([ours], 30, 59.9)
             self.assert_gaps([peers], 9.9, 12)
 
+
+def add_fault(name, *faults, **top):
+    """The case that these faults stop writes until they end."""
+    def case(self):
+        story = scenario(*(fault + ', at = "5s", for = "30s"' for fault in faults), **top)
+        self.assert_gaps(twin_gaps.play(story)[1], 30, story.length - 2)
+    setattr(Played, "test_writes_stop_during_" + name.replace("-", "_"), harness.long_only(case))
+
+
+for kind in "freeze", "hang", "hang-cfsd", "stop", "kill", "kill-cfsd", "interface-down":
+    add_fault(kind, 'kind = "%s", nodes = 1' % kind)
+add_fault("loss", 'kind = "degrade", from = 1, loss = "100%"')
+add_fault("latency", 'kind = "degrade", from = 1, latency = "9s"')
+add_fault("network-down", 'kind = "network-down"', top='nodes = 3\nlength = "60s"\ncorosync = [2]')
+add_fault("device-down", 'kind = "device-down"', 'kind = "power-off", nodes = 2',
+          top='nodes = 2\nlength = "70s"\nquorum.device = "ffsplit"')
 
 if __name__ == "__main__":
     unittest.main()
