@@ -52,6 +52,7 @@ class Stops(files.FilesTest):
                 self.wait_writable([node])
         self.wait_writable([node])
 
+    @harness.runs_alone
     def test_many_in_a_row(self):
         """Of pmxcfs about one stop in six hung for ever, in a cluster only. On both ring daemons."""
         self.ring([OURS, PEERS, OURS])

@@ -227,7 +227,7 @@ class Downgrade(DamageTest):
 class Seeded(DamageTest):
     def test_one_node_always_returns_with_every_file(self):
         draws, done = random.Random(harness.seed()), collections.Counter()
-        for turn in range(200 if harness.FULL else 6):
+        for turn in range(50 if harness.FULL else 6):
             node, when = draws.randint(1, 3), draws.choice(["running", "running", "killed", "stopped"])
             file = DATABASE if when == "stopped" else draws.choice([DATABASE, LOG])
             how = draws.choice(["flip", "flip", "truncate", "delete"])

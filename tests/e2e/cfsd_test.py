@@ -137,6 +137,7 @@ class Membership(files.FilesTest):
         self.nothing_is_refused([PEERS] * 3)
 
 
+@harness.runs_alone
 class Stalls(files.FilesTest):
     def test_a_stopped_replica_holds_up_nobody(self):
         self.ring([OURS] * 3)

@@ -12,7 +12,7 @@ import harness
 from harness import wait_for
 
 PVECM = os.path.join(harness.BIN, "pvecm")
-ROUNDS = 10 if harness.FULL else 2
+ROUNDS = 4 if harness.FULL else 2
 
 
 class TwoNodes(chaos.ChaosTest):

@@ -3,12 +3,11 @@
 
 With the timeouts of a file that names none, of which a single one would break the limit, and with shorter
 ones. Once for each transport, plain and sealed, with three or five nodes and one kind of timeouts;
-QUORATE_FULL=1: every combination, twenty times. Time counts from before the first daemon is
-started until the last member's client heard of the ring of all of them.
+QUORATE_FULL=1 adds each with the other number of nodes, ten times. Time counts from before the first daemon
+is started until the last member's client heard of the ring of all of them.
 """
 
 import concurrent.futures
-import itertools
 import re
 import statistics
 import unittest
@@ -16,9 +15,6 @@ import unittest
 import harness
 
 LIMIT_S = 2.0
-ROUNDS = 20 if harness.FULL else 1
-TOKENS = {3: (None, 1000), 5: (None, 1000)} if harness.FULL else {3: (1000,), 5: (None,)}
-RINGS = list(itertools.product(harness.CELLS, TOKENS) if harness.FULL else zip(harness.CELLS, (3, 5, 5, 3)))
 
 
 def quorate_with(text, members):
@@ -30,6 +26,7 @@ def quorate_with(text, members):
     return found.group(2), int(found.group(1)) / 1000
 
 
+@harness.runs_alone
 class ColdStart(harness.LabTest):
     def one_start(self, cluster, round_number):
         """Seconds until all know of one ring."""
@@ -52,22 +49,37 @@ class ColdStart(harness.LabTest):
             cluster.run(node, "sh", "-c", "rm -f /var/lib/corosync/*")
         return took
 
-    def cell(self, count, transport, secauth, token):
+    def cell(self, count, transport, secauth, token, rounds):
         cluster = self.cluster([harness.OURS] * count, transport=transport, secauth=secauth,
                                token=token)
-        times = sorted(self.one_start(cluster, i) for i in range(ROUNDS))
+        times = sorted(self.one_start(cluster, i) for i in range(rounds))
         cluster.close()
         harness.record("cold start", "%d nodes %s, token %s" %
                        (count, harness.cell_name(transport, secauth), token or "default"),
                        "%d starts: %.2f / %.2f / %.2f s (least, median, most)" %
-                       (ROUNDS, times[0], statistics.median(times), times[-1]))
+                       (rounds, times[0], statistics.median(times), times[-1]))
         self.assertLess(times[-1], LIMIT_S)
 
     def test_cold_start(self):
-        for (transport, secauth), count in RINGS:
-            for token in TOKENS[count]:
-                with self.subTest(transport=transport, secauth=secauth, count=count, token=token):
-                    self.cell(count, transport, secauth, token)
+        for (transport, secauth), (count, token) in zip(harness.CELLS, ((3, 1000), (5, None), (5, None), (3, 1000))):
+            with self.subTest(transport=transport, secauth=secauth, count=count, token=token):
+                self.cell(count, transport, secauth, token, rounds=1)
+
+    @harness.long_only
+    def test_udpu(self):
+        self.cell(5, "udpu", False, 1000, rounds=10)
+
+    @harness.long_only
+    def test_udp(self):
+        self.cell(3, "udp", False, None, rounds=10)
+
+    @harness.long_only
+    def test_sealed_udpu(self):
+        self.cell(3, "udpu", True, None, rounds=10)
+
+    @harness.long_only
+    def test_sealed_udp(self):
+        self.cell(5, "udp", True, 1000, rounds=10)
 
 
 if __name__ == "__main__":

@@ -40,12 +40,15 @@ class SilentNode(failover_lab.FailoverTest):
     def test_3_nodes(self):
         self.first_and_last(3, token=None)
 
+    @harness.runs_alone
     def test_16_nodes(self):
         self.first_and_last(16, token=None)
 
+    @harness.runs_alone
     def test_32_nodes(self):
         self.first_and_last(32, token=None)
 
+    @harness.runs_alone
     def test_16_nodes_with_a_short_token(self):
         self.first_and_last(16, token=500)
 
@@ -158,10 +161,12 @@ class Stalls(failover_lab.FailoverTest):
         self.begin(FIVE[:3], token=None, transport="knet")
         self.each_stall()
 
+    @harness.busy
     def test_full_load_on_knet_is_no_stall(self):
         self.begin(FIVE[:3], transport="knet", secauth=True)
         self.assert_no_change(lambda: self.assert_delivers(40000, (24, 1000)), self.base_token())
 
+    @harness.runs_alone
     def test_knet_with_two_links_also_survives_the_loss_of_one(self):
         """The ping timeout, half the effective token, is longer than the detection time."""
         self.begin([harness.OURS] * 8, token=2000, transport="knet", networks=2)

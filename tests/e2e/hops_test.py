@@ -16,6 +16,7 @@ RECEIVES = {"udpu": 1, "udp": 2} if harness.FULL else {"udpu": 1}
 ROOM = 0.15
 
 
+@harness.runs_alone
 class Hops(harness.LabTest):
     def calls(self, cluster, sender):
         """Calls per hop of node 1's protocol thread while a client of node `sender` sends."""

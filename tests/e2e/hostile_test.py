@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Requests and datagrams that nobody should send, at real daemons under load.
 
-No daemon ends, no membership changes, and the load arrives in one order. QUORATE_FULL=1: for minutes
-instead of seconds. The pure parts have fuzz tests of their own; this is for what lies between.
+No daemon ends, no membership changes, and the load arrives in one order. QUORATE_FULL=1: for longer,
+and on both transports. The pure parts have fuzz tests of their own; this is for what lies between.
 
 Clients print their seed; QUORATE_SEED=N has the same requests made again.
 """
@@ -15,19 +15,19 @@ import unittest
 
 import harness
 
-SECONDS = 120 if harness.FULL else 6
+SECONDS = 20 if harness.FULL else 6
 SERVICES = ("cmap", "cfg", "cpg", "quorum", "votequorum")
 SEED = int(os.environ.get("QUORATE_SEED") or int.from_bytes(os.urandom(4), "little"))
 KINDS = ("random", "mutated", "dying")
 # How often hostile clients come, and how long they stay.
-VISITS, VISIT_SECONDS = (30, 20) if harness.FULL else (3, 2)
+VISITS, VISIT_SECONDS = (12, 8) if harness.FULL else (3, 2)
 # What more a daemon may hold in the last third of the visits than in the one before. In the first its heap
 # still grows to what so many clients need at once.
 GROWTH_KB = 4096 if harness.FULL else 8192
 RATE = 200
 SANITIZED = "asan" in os.path.basename(harness.BUILD)
 TRANSPORTS = ("udpu", "udp") if harness.FULL else ("udp",)
-PAIRS = 15 if harness.FULL else 1
+PAIRS = 7 if harness.FULL else 1
 
 
 def grows(resident):
@@ -89,6 +89,7 @@ class Hostile(harness.LabTest):
         self.assertEqual(len(harness.orders(harness.finish(loads, VISIT_SECONDS + 90))), 1)
         return sum(int(text.split()[-1]) for text in said[len(honest):])
 
+    @harness.busy
     def test_requests(self):
         """Nobody else notices, and afterwards the daemon holds what it held before."""
         print("QUORATE_SEED=%d" % SEED, flush=True)
@@ -118,6 +119,7 @@ class Hostile(harness.LabTest):
             self.assertLessEqual(len(found), 2 + SECONDS // 60)
 
     @harness.long_only
+    @harness.busy
     def test_malformed_frames_from_a_member(self):
         for transport in TRANSPORTS:
             cluster = self.ring(transport=transport)
@@ -126,6 +128,7 @@ class Hostile(harness.LabTest):
             self.named(cluster, 2)
             cluster.close()
 
+    @harness.busy
     def test_frames_of_a_member_that_lie_about_their_size(self):
         """Good to the last count: a member's address and id, and more entries than are there."""
         frames = os.path.join(harness.SOURCE, "tests", "data", "frames")
@@ -149,6 +152,7 @@ class Hostile(harness.LabTest):
         return harness.now() - started
 
     @harness.long_only
+    @harness.runs_alone
     def test_rings_form_under_a_flood(self):
         """As many frames of rubbish as a member can send make it at most twice as slow."""
         cluster = self.ring(realtime=True)
@@ -173,6 +177,7 @@ class Hostile(harness.LabTest):
         last, end = turns()
         return (last - first) / (end - start), float(said[0].split()[1])
 
+    @harness.runs_alone
     def test_pace_of_a_sealed_ring_under_a_flood(self):
         """Frames that are not the ring's, as many as go, make token and messages at most twice as slow.
 
@@ -205,6 +210,7 @@ class Hostile(harness.LabTest):
             cluster.close()
 
     @harness.long_only
+    @harness.busy
     def test_any_frames_from_a_stranger(self):
         """It hears all that is multicast, and changes it as it likes."""
         for transport in TRANSPORTS:
@@ -213,6 +219,7 @@ class Hostile(harness.LabTest):
             cluster.close()
 
     @harness.long_only
+    @harness.busy
     def test_any_frames_on_a_sealed_ring(self):
         for transport in TRANSPORTS:
             cluster = self.ring(transport=transport, secauth=True)

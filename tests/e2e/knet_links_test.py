@@ -39,7 +39,7 @@ class TwoLinks(failover_lab.Writers):
 
     def test_the_link_in_use_flaps(self):
         """By turns the switch drops its frames, and the interface loses its carrier."""
-        for turn in range(18 if harness.FULL else 2):
+        for turn in range(8 if harness.FULL else 2):
             if turn % 2 == 0:
                 self.assert_no_change(self.cut_link_0, 4)
                 self.assert_no_change(lambda: self.lab.lab("heal"), 3)

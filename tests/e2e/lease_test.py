@@ -166,9 +166,11 @@ class Full(LeaseTest):
             self.heal()
         self.assert_one_side()
 
+    @harness.runs_alone
     def test_a_silent_node_of_3_is_excluded_within_4_seconds(self):
         self.silent_node(3)
 
+    @harness.runs_alone
     def test_a_silent_node_of_16_is_excluded_within_4_seconds(self):
         self.silent_node(16)
 

@@ -103,6 +103,7 @@ class Stall(harness.LabTest):
     def let_go(self, cluster):
         cluster.run(1, "rm", SWITCH)
 
+    @harness.runs_alone
     def test_disk_hangs_while_logs_are_rotated(self):
         """Logs and their directory hang while files are opened anew and lines are written."""
         cluster = self.ring(slow=LOGS, logging="to_logfile: yes\nlogfile: %s/corosync.log" % LOGS)
@@ -115,6 +116,7 @@ class Stall(harness.LabTest):
         cluster.wait_log(1, re.compile("Done after .* s: opening the log files"))
 
     @harness.long_only
+    @harness.runs_alone
     def test_disk_hangs_while_the_configuration_is_read_anew(self):
         cluster = self.ring(slow="/etc/corosync", reads=True)
 
@@ -148,6 +150,7 @@ class Stall(harness.LabTest):
         harness.wait_for(pattern, wrote, 15)
 
     @harness.long_only
+    @harness.runs_alone
     def test_full_disk_below_the_logs(self):
         cluster = self.cluster([harness.OURS] * 3, realtime=True,
                                logging="to_logfile: yes\nlogfile: %s/corosync.log" % LOGS)
@@ -227,6 +230,7 @@ class Stall(harness.LabTest):
         time.sleep(seconds)  # the fault itself
         cluster.signal(node, signal.SIGCONT)
 
+    @harness.runs_alone
     def test_daemon_stands_still(self):
         """Below the token timeout nothing comes of it; above it, it is left out and comes back."""
         cluster = self.ring(token=1000)
@@ -257,6 +261,7 @@ class Stall(harness.LabTest):
         harness.wait_for("an answer of node %d" % node, lambda: cluster.members(node), 5)
 
     @harness.long_only
+    @harness.runs_alone
     def test_client_stopped_while_it_sends(self):
         cluster = self.ring()
         self.misbehave(cluster, 2, "sender")
@@ -277,6 +282,7 @@ class Stall(harness.LabTest):
         cluster.end(2, "bad_client")
         self.works(cluster, 2)
 
+    @harness.busy
     def test_client_that_reads_nothing(self):
         """It is given up when it owes too much; the daemon's memory stays within that bound."""
         cluster = self.ring()
@@ -291,6 +297,7 @@ class Stall(harness.LabTest):
                        "resident set %d MB, %d MB at most" % cluster.memory(2))
 
     @harness.long_only
+    @harness.runs_alone
     def test_client_that_reads_slowly(self):
         cluster = self.ring()
         self.misbehave(cluster, 2, "slow")
@@ -300,6 +307,7 @@ class Stall(harness.LabTest):
                        cluster.memory(2))
 
     @harness.long_only
+    @harness.runs_alone
     def test_client_that_rings_for_less_than_it_asks(self):
         """One request lies there without the byte that tells of it: others are served all the same."""
         cluster = self.ring()
@@ -312,6 +320,7 @@ class Stall(harness.LabTest):
         cluster.wait_members((1, 3), 5)
 
     @harness.long_only
+    @harness.runs_alone
     def test_client_that_announces_what_it_does_not_send(self):
         cluster = self.ring()
 
@@ -322,6 +331,7 @@ class Stall(harness.LabTest):
         self.works(cluster, 2)
 
     @harness.long_only
+    @harness.runs_alone
     def test_client_with_many_trackers(self):
         """Values of 256 kB change while as many trackers as it may have look at them."""
         cluster = self.ring()
@@ -335,6 +345,7 @@ class Stall(harness.LabTest):
         self.assertLess(cluster.memory(2)[1], 400)
 
     @harness.long_only
+    @harness.runs_alone
     def test_client_that_takes_its_memory_away(self):
         cluster = self.ring()
 
@@ -348,6 +359,7 @@ class Stall(harness.LabTest):
         self.works(cluster, 2)
 
     @harness.long_only
+    @harness.runs_alone
     def test_client_that_dies_in_the_middle(self):
         cluster = self.ring()
 
@@ -360,6 +372,7 @@ class Stall(harness.LabTest):
         self.undisturbed("senders killed", cluster, fault, (1, 2, 3), LOAD_S)
 
     @harness.long_only
+    @harness.runs_alone
     def test_two_hundred_clients(self):
         cluster = self.ring()
 
