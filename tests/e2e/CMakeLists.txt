@@ -135,6 +135,7 @@ set_tests_properties(interop_mixed_ring e2e_networks PROPERTIES COST 3)
 set_tests_properties(interop_tools interop_tools_situations e2e_load e2e_admin e2e_cfsd_chaos e2e_cfsd_two_node PROPERTIES COST 2)
 add_test(NAME e2e_write_history COMMAND ${Python3_EXECUTABLE}
     ${CMAKE_CURRENT_SOURCE_DIR}/write_history_test.py -v)
+add_test(NAME e2e_lock_history COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/lock_history_test.py -v)
 add_test(NAME move_decisions COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_decisions_test.py -v)
 add_test(NAME apt_hook COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/apt_hook_test.py -v)
 add_test(NAME failover_forecast COMMAND ${CMAKE_COMMAND} -E env QUORATE_BUILD=${CMAKE_BINARY_DIR}
@@ -155,7 +156,7 @@ add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test
 quorate_test_needing(planted_lint lint ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v CONFIGURATIONS long)
 # These need nothing built.
 set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer first_steps release planted_lint apt_hook move_notes move_decisions
-    interop_oracle_table interop_recipe_judge move_sides move_transcripts bench_built plain_cmake PROPERTIES LABELS standalone)
+    e2e_lock_history interop_oracle_table interop_recipe_judge move_sides move_transcripts bench_built plain_cmake PROPERTIES LABELS standalone)
 set_property(TEST move_transcripts APPEND PROPERTY LABELS search)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})
