@@ -123,6 +123,12 @@ class FirstSteps(unittest.TestCase):
                          r"==== unit: FAILED.*\nfailed test: e2e_two\n    FAIL: test_b .*\n.*line 3, in test_b\n"
                          r"    AssertionError: 2 not less than 1 : x < y\ntotal time")
 
+    def test_a_red_search_hides_no_seed_or_partition(self):
+        self.script("tools/ctest", "exit 8")
+        self.script("build/bin/sim_partition_schedule_test", 'echo "partitions $RC_PARAMS"')
+        self.assertRegex(self.output("./check", "--only", "long-simulator", status=1),
+                         "(?s)partitions max_success=1000.*totem-sim run .*long-simulator: FAILED")
+
     def test_the_forecast_grows_on_a_slow_machine(self):
         self.env["SECONDS"] = str(114 * 60)
         forecasts = re.findall(r"after (\d+) of about (\d+) minutes", self.output("./check"))

@@ -22,6 +22,8 @@ class Release(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.tree)
         (self.tree / "packaging").mkdir()
         shutil.copy(Path(__file__).with_name("release"), self.tree / "packaging")
+        (self.tree / "tests/release").mkdir(parents=True)
+        shutil.copy(Path(__file__).resolve().parent.parent / "tests/release/results.py", self.tree / "tests/release")
         (self.tree / "packaging/build-deb").write_text(BUILD_DEB)
         self.commit("git init -q; chmod +x packaging/*; echo /build >.gitignore;"
                     "echo 'project(quorate VERSION 1.2.3 LANGUAGES CXX)' >CMakeLists.txt")
@@ -40,6 +42,27 @@ class Release(unittest.TestCase):
         self.assertEqual(self.shell("cd build/quorate-1.2.3; sha256sum -c SHA256SUMS").count(": OK"), 5)
         self.assertIn("quorate-1.2.3/CMakeLists.txt", self.shell("tar -tf build/*/quorate-1.2.3.tar.gz"))
         self.assertIn("exists", self.shell("packaging/release", 1))
+
+    def commit_results(self, version, *lines):
+        head = self.shell("git rev-parse --short=8 HEAD").strip()
+        (self.tree / "tests/release-results.tsv").write_text("# version %s\n" % version + "".join(
+            "%s\t%s\t1\t0\t0\t0\t60\t%s\t-\t(all)\t-\n" % (*line.split(), head) for line in lines))
+        self.commit("true")
+        return head
+
+    def test_it_says_what_has_not_passed_and_takes_the_results_along(self):
+        head = self.commit_results("1.2.3", "daemons/good passed", "daemons/bad failed", "soak/soak not-run")
+        self.commit("echo words >README.md")
+        said = self.shell("packaging/release; cmp tests/release-results.tsv build/*/quorate-1.2.3-results.tsv;"
+                          "grep results.tsv build/*/SHA256SUMS")
+        self.assertIn("failed: daemons/bad\nnot run: 1 of soak\n2 of 3 units have not passed", said)
+        self.commit("touch new.cc")
+        self.assertIn("passed only on earlier code, %s: 1 of daemons" % head, self.shell("packaging/release build/2"))
+
+    def test_the_results_of_another_version_do_not_count(self):
+        self.commit_results("1.2.2", "daemons/good passed")
+        self.assertIn("No test has passed for version 1.2.3", self.shell("packaging/release"))
+        self.assertNotIn("results", self.shell("ls build/*"))
 
     def test_a_changed_tree_is_refused(self):
         self.assertIn("?? new", self.shell("touch new; packaging/release", 1))
