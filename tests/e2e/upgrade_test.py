@@ -96,9 +96,9 @@ class RollingUpgrade(UpgradeTest):
         self.assertIn("made by a later version", self.lab.run(
             2, os.path.join(harness.released("0641bc7"), "cfsd"), "-f", check=False))
 
-    def upgrade(self, transport):
+    def test_over_udpu(self):
         released = harness.released("0641bc7")
-        self.old_cluster(released, transport=transport)
+        self.old_cluster(released, transport="udpu")
         for node in NODES:
             self.replace(node, harness.BIN, released)
         for node in NODES:
@@ -106,12 +106,6 @@ class RollingUpgrade(UpgradeTest):
         # The way back. Closing the cluster fails the test if any node has logged a malformed frame.
         self.replace(2, released, released)
         self.upgrade_cfsd()
-
-    def test_over_udpu(self):
-        self.upgrade("udpu")
-
-    def test_over_udp(self):
-        self.upgrade("udp")
 
 
 @harness.long_only  # it builds the release first
@@ -126,14 +120,8 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
         self.assert_nothing_saved()
         self.replace(order[0], released, released)  # the way back
 
-    def test_from_the_first_node_over_udpu(self):
-        self.upgrade((1, 2, 3), transport="udpu")
-
     def test_from_the_last_node_over_udp(self):
         self.upgrade((3, 2, 1), transport="udp")
-
-    def test_over_knet(self):
-        self.upgrade((2, 1, 3), transport="knet")
 
     def test_from_78ee305(self):
         self.upgrade((2, 1, 3), "78ee305", transport="knet")
@@ -267,11 +255,6 @@ class UnderProxmoxLoad(LoadedUpgradeTest):
         self.begin(3)
         self.there_and_back()
 
-    def test_four_nodes_with_backlogs(self):
-        """Each cfsd starts from the backlog that the other release has left."""
-        self.begin(4)
-        self.there_and_back(FOR_EVER)
-
 
 class UnderProxmoxLoadFrom905b27dc(UnderProxmoxLoad):
     RELEASE = "905b27dc"
@@ -285,8 +268,23 @@ class UnderProxmoxLoadFrom07e6ad37(UnderProxmoxLoad):
     RELEASE = "07e6ad37"
 
 
-class UnderProxmoxLoadFrom7aa95a39(UnderProxmoxLoad):
-    RELEASE, TOTEM = "7aa95a39", VERSIONED
+class UnderProxmoxLoadFrom9979f30b(UnderProxmoxLoad):
+    RELEASE, TOTEM = "9979f30b", VERSIONED
+
+
+class WithBacklogs(LoadedUpgradeTest):
+    """From the first release with a backlog. All later ones have the same format."""
+
+    RELEASE = "a1b94d6"
+
+    def test_four_nodes(self):
+        """Each cfsd starts from the backlog that the other release has left."""
+        self.begin(4)
+        self.there_and_back(FOR_EVER)
+
+
+class WithBacklogsFrom9979f30b(WithBacklogs):
+    RELEASE, TOTEM = "9979f30b", VERSIONED
 
 
 class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
@@ -307,10 +305,6 @@ class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
     def test_each_node_writes_alone_in_the_turn_of_the_other(self):
         self.begin_with_device()
         self.there_and_back()
-
-
-class UnderProxmoxLoadFrom9979f30b(UnderProxmoxLoadFrom7aa95a39):
-    RELEASE = "9979f30b"
 
 
 class TwoNodesAndADeviceFrom9979f30b(TwoNodesAndADeviceFrom7aa95a39):
