@@ -88,7 +88,7 @@ def preparations() -> list[Unit]:
 
 
 def python(file: str) -> list[str]:
-    return [sys.executable, "-B", file, "-v"]
+    return [sys.executable, file, "-v"]
 
 
 def cases_run_by(test: Test, short: list[Case]) -> list[str]:

@@ -31,7 +31,7 @@ class Plan(unittest.TestCase):
         tests = plan.ctest_tests()
         short, full = lab_cases.listed(full=False), lab_cases.listed(full=True)
         self.assertEqual([case.file for case in full if not case.name], [], "these cannot be imported")
-        long = [(each.command[2], case) for each in plan.long_labs(tests, short, full)
+        long = [(each.command[1], case) for each in plan.long_labs(tests, short, full)
                 if "/trixie/" not in each.name for case in each.cases]
         self.assertEqual(len(long), len(set(long)))
         self.assertLessEqual({(case.file, case.name) for case in short if case.long_only}
