@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """No recipe ends worse than on the last release, or on corosync with pmxcfs.
 
-QUORATE_FULL=1 has a case for each row on this code, and one for each node that the row also plays on the release.
+Each row has a case on this code, and one for each node that it also plays on the release. QUORATE_FULL=1 plays all.
 """
 
 import functools
@@ -27,17 +27,16 @@ class Recipes(side_by_side.SideBySide):
 
 
 def add_case(name, row, stack):
-    if row.needs_pmxcfs and not os.environ.get("PMXCFS"):
-        setattr(Recipes, "test_" + name, unittest.skip("needs PMXCFS=PROGRAM")(lambda self: None))
-    else:
-        Recipes.add(name, functools.partial(recipes.main, [row.name, "--stack", stack]), Recipes.check)
+    marks = [unittest.skipUnless(os.environ.get("PMXCFS"), "needs PMXCFS=PROGRAM")] * row.needs_pmxcfs
+    marks += [harness.long_only] * (name not in SAMPLE)
+    Recipes.add(name, functools.partial(recipes.main, [row.name, "--stack", stack]), Recipes.check, *marks)
 
 
-ROWS = {row.name: row for table in recipes.TABLES.values() for row in table}
-for row_name in ROWS if harness.FULL else SAMPLE:
-    add_case(row_name, ROWS[row_name], THIS)
-    for node in ROWS[row_name].mixed if harness.FULL else ():
-        add_case("%s_with_node_%d_on_the_release" % (row_name, node), ROWS[row_name], MIXED + str(node))
+for table in recipes.TABLES.values():
+    for each in table:
+        add_case(each.name, each, THIS)
+        for node in each.mixed:
+            add_case("%s_with_node_%d_on_the_release" % (each.name, node), each, MIXED + str(node))
 
 if __name__ == "__main__":
     unittest.main()

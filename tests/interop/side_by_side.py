@@ -21,12 +21,12 @@ class SideBySide(unittest.TestCase):
 
     def __init__(self, method: str = "runTest") -> None:
         super().__init__(method)
-        if method in getattr(self, "plays", ()):
+        if method in getattr(self, "plays", ()) and not hasattr(getattr(self, method), "__unittest_skip__"):
             self.chosen.append(method)
 
     @classmethod
-    def add(cls, name: str, play: Callable[[], Any], judge: Callable[[Any, Any], None]) -> None:
-        """Adds the case test_NAME, which calls judge(case, play())."""
+    def add(cls, name: str, play: Callable[[], Any], judge: Callable[[Any, Any], None], *marks: Callable) -> None:
+        """Adds the case test_NAME, which calls judge(case, play()). `marks` are its decorators."""
         def case(self: SideBySide) -> None:
             if not cls.started:
                 pool = ThreadPoolExecutor(int(os.environ.get("QUORATE_TWINS", cls.AT_ONCE)))
@@ -34,4 +34,6 @@ class SideBySide(unittest.TestCase):
                 cls.started = {method: pool.submit(cls.plays[method]) for method in dict.fromkeys(cls.chosen)}
             judge(self, cls.started["test_" + name].result())
         cls.plays["test_" + name] = play
+        for mark in marks:
+            case = mark(case)
         setattr(cls, "test_" + name, case)

@@ -22,8 +22,8 @@ SAMPLE = "15 20 94 110"  # on 0.9.0, each ends with two sides
 LONG = "1-40 69 95"  # these have each option, number of nodes and kind of step
 
 
-def chosen():
-    words = os.environ.get("QUORATE_DRAWS", LONG + " " + SAMPLE if harness.FULL else SAMPLE).split()
+def numbers(text):
+    words = text.split()
     return {number for word in words for number in range(int(word.split("-")[0]), int(word.split("-")[-1]) + 1)}
 
 
@@ -39,9 +39,10 @@ class Sides(side_by_side.SideBySide):
             self.fail("%s; the logs are in %s, and QUORATE_DRAWS=%d replays it" % (outcome.error, file.name, number))
 
 
-for each in chosen():
+ALWAYS = numbers(os.environ.get("QUORATE_DRAWS", SAMPLE))
+for each in ALWAYS | numbers(os.environ.get("QUORATE_DRAWS", LONG)):
     Sides.add("draw_%d" % each, functools.partial(twin_sides.play, twin_draws.draw(each)),
-              functools.partial(Sides.check, number=each))
+              functools.partial(Sides.check, number=each), *[harness.long_only] * (each not in ALWAYS))
 
 if __name__ == "__main__":
     unittest.main()

@@ -50,8 +50,9 @@ class Twins(side_by_side.SideBySide):
             self.fail("\n".join(["the logs are in " + file.name, *wrong]))
 
 
-for story_name in BY_NAME if harness.FULL else SAMPLE:
-    Twins.add(story_name, functools.partial(twin_runner.play, BY_NAME[story_name]), Twins.check)
+for story_name in BY_NAME:
+    Twins.add(story_name, functools.partial(twin_runner.play, BY_NAME[story_name]), Twins.check,
+              *[harness.long_only] * (story_name not in SAMPLE))
 
 if __name__ == "__main__":
     unittest.main()
