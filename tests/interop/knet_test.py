@@ -97,8 +97,8 @@ class Operation(knet_lab.OnKnet):
 
     def same_keys(self, ours, theirs):
         volatile = r"stats\.(?!knet\.node\d+\.link\d\.(enabled|connected|mtu))|runtime\.services\..*x$|.*join_count"
-        absent = "|".join([keys for _, keys in cmap_keys.ABSENT] +
-                          [r"runtime\.seal\.key_ids", r"stats\.schedmiss", r"stats\.path\.", PORT_KEY])
+        only_ours = [r"runtime\.seal\.key_ids", r"runtime\.sleep_supported$", r"stats\.path\."]
+        absent = "|".join([keys for _, keys in cmap_keys.ABSENT] + only_ours + [r"stats\.schedmiss", PORT_KEY])
 
         def keys(cluster):
             both = cluster.tool(1, "corosync-cmapctl") + cluster.tool(1, "corosync-cmapctl", "-m", "stats")
@@ -320,6 +320,7 @@ class BesideLibknet(knet_lab.OnKnet):
         cluster.wait_members([1, 2, 3], 30)
         return cluster
 
+    @harness.busy
     def test_three_wraps_of_the_frame_numbers(self):
         """The token rests rarely, and every member sends a frame for each rotation."""
         cluster = self.mixed(totem="seqno_unchanged_const: 20000")
