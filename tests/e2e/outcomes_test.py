@@ -241,6 +241,7 @@ class Now(Outcomes):
 @long_only
 class FalseAlarms(Outcomes):
     def test_a_write_that_was_refused_at_boot(self):
+        """That is normal before the first quorum, so it is not even a past problem."""
         lab = self.start(1)
         self.systemctl(1, "stop", "cfsd", "totemd")
         self.systemctl(1, "start", "cfsd")
@@ -248,7 +249,7 @@ class FalseAlarms(Outcomes):
         self.assertNotEqual(lab.attempt(1, "touch", "/etc/pve/file")[0], 0)
         self.systemctl(1, "start", "totemd")
         lab.wait_writable([1])
-        self.assertEqual([each["past"] for each in self.explain(1)["problems"] if is_kind(each, "writes_fail")], [True])
+        self.assertEqual([each for each in self.explain(1)["problems"] if is_kind(each, "writes_fail")], [])
 
     def test_fewer_expected_votes_than_nodes(self):
         lab = self.start(edit=r"s/provider: .*/&\n expected_votes: 1\n wait_for_all: 1\n last_man_standing: 1\n"
