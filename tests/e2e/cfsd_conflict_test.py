@@ -2,6 +2,7 @@
 """Histories that part after an override: which side is kept, what pvecm status says, and pvecm conflict."""
 
 import json
+import subprocess
 import unittest
 
 import admin_lab
@@ -61,9 +62,14 @@ class OneSideWrote(admin_lab.AdminTest):
         self.lab.wait_members([1, 2], 15)
         # Its peer's cfsd is late. Node 1 is quorate, but must not write on its stale files.
         wait_for("quorum in cfsd", lambda: self.status(1).get("obstacle") not in ("no-quorum", "starting"), 5)
-        self.cannot_write(1)
+        writer = self.lab.popen(1, "sh", "-c", "echo; printf waited >%s/b" % MOUNT)
+        writer.stdout.readline()
+        with self.assertRaises(subprocess.TimeoutExpired):  # node 1 waits up to 10 s for that cfsd
+            writer.wait(1)
         self.start(2)
-        self.assert_nothing_lost(a="of the survivor")
+        harness.finish([writer], 30)
+        self.spread(1, 2)
+        self.assert_nothing_lost(a="of the survivor", b="waited")
 
     def test_an_override_ends_beside_a_majority(self):
         """Node 1 stays off, so the votes present never reach the configured ones."""
