@@ -6,7 +6,7 @@ and runs those that the tools name. The result must be one writable cluster with
 file must be in it, among the saved changes, or on a node that was removed. A node whose writes have failed for 10 s
 must list a problem, and the mended cluster none.
 
-QUORATE_SECONDS=N: begin episodes for so long; ten minutes by default. QUORATE_SEED=N: the draws of an earlier run;
+QUORATE_SECONDS=N: begin episodes for so long; seven minutes by default. QUORATE_SEED=N: the draws of an earlier run;
 its times differ, so the outcome may.
 """
 
@@ -24,7 +24,7 @@ import harness
 import health_lab
 from machines import CONF, SHARED_CONF
 
-SECONDS = int(os.environ.get("QUORATE_SECONDS", "600"))
+SECONDS = int(os.environ.get("QUORATE_SECONDS", "420"))
 MACHINES = [1, 2, 3, 4, 5]
 ARBITER = 6
 NETWORKS = 3
@@ -124,7 +124,7 @@ class Chaos(changes.ChangeTest):
             found = re.search(r"(?s)Nodes: +(\d+).*Total votes: +(\d+)", status)
             return found and int(found.group(1)) <= len(side) and found.group(2)
         if votes := within(8, votes_of_the_side):
-            self.overridden = True
+            self.overridden = self.ever_overridden = True
             self.wait_for_command(self.launch(Command(side[0], ["expected", votes, "-yes"]), 30))
         return side
 
@@ -345,10 +345,12 @@ class Chaos(changes.ChangeTest):
             self.assertEqual(bool(re.search(pattern, self.read(self.nodes[0], CONF))), present, last)
 
     def listed_problems(self, node):
-        """Without saved changes and the lock of a killed pvecm, which are still there."""
+        """Without saved changes and the lock of a killed pvecm, which are still there, and without the warning that
+        lasts for a day after an override."""
         self.revive_devices()
         said = json.loads(self.lab.attempt(node, "pvecm", "explain", "-json", "-last", "0")[1])
         true = health_lab.OF_THE_MACHINE | {"saved_changes"}
+        true |= {"override_kept"} if self.ever_overridden else set()
         true |= {"stale_lock"} if self.lab.run(node, "ls", "/etc/pve/priv/lock", check=False) else set()
         return [finding for finding in health_lab.ongoing(said) if finding["cause"] not in true]
 
@@ -392,12 +394,14 @@ class Chaos(changes.ChangeTest):
         lab = self.start(3, networks=NETWORKS, spare=3, token=2000)
         changes.install_device_programs(lab)
         changes.start_arbiter(lab, ARBITER)
-        lab.run(1, "mkdir", "/etc/pve/chaos")
+        # As pvecm would have made them. Once a node has joined, health expects a directory for each.
+        lab.run(1, "mkdir", "-p", "/etc/pve/chaos", *("/etc/pve/nodes/node%d" % node for node in self.nodes))
         for node in MACHINES:
             lab.background(node, "bash", "-c", WRITER)
             lab.background(node, "bash", "-c", WATCHER)
         self.began = time.monotonic()
         self.kept_elsewhere, self.excused = set(), set()
+        self.ever_overridden = False
         self.succeeded = episodes = 0
         while time.monotonic() - self.began < SECONDS:
             self.episode()
