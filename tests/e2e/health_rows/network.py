@@ -10,7 +10,7 @@ import timeline
 from health_lab import is_kind, ongoing
 from health_rows.steps import delay_network_1, heal, isolate, repeat
 from health_rows.table import row
-from machines import CONF, KEY
+from machines import CONF, KEY, TOOLS
 
 # A TCP stream to node3, with a congestion control that fills the queue of the switch.
 SINK = """
@@ -261,9 +261,15 @@ def a_network_is_not_configured(t):
     return lambda: load("cp /run/conf " + CONF)
 
 
-@row({3: "flapping", 1: "flapping"}, remedy=False)
+@row({1: "flapping"}, remedy=False, daemons=("totemd",))
 def a_node_comes_and_goes(t):
-    """It waits for longer each time, until there is time to compare the views."""
+    """Only up to 0.3.0 does such a node stay out by itself. It waits for longer each time, until there is time to
+    compare the views."""
+    def restart_with(programs):
+        t.lab.run(3, "ln", "-sf", programs + "/totemd", TOOLS)
+        t.systemctl(3, "restart", "totemd")
+        t.lab.wait_members(t.nodes, 60)
+    restart_with(harness.released("94bb336"))
     enough = threading.Event()
 
     def flap():
@@ -275,7 +281,7 @@ def a_node_comes_and_goes(t):
     thread = threading.Thread(target=flap)
     thread.start()
     t.addCleanup(lambda: [enough.set(), thread.join()])
-    return enough.set
+    return lambda: [enough.set(), thread.join(), restart_with(harness.BIN)]
 
 
 @row({1: "not_receiving"}, remedy=False, edit="s/secauth: on/secauth: off/")
