@@ -50,6 +50,8 @@ if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^GNU 12\\."
     # It sees overlaps in "text" + std::string that are not there (GCC bug 105329).
     target_compile_options(quorate_options INTERFACE -Wno-restrict)
 endif()
+# g++ collects no garbage before its heap has 1 GB. That saves a large unit a seventh of its time.
+target_compile_options(quorate_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
 target_include_directories(quorate_options INTERFACE ${CMAKE_SOURCE_DIR})
 # Unity builds include sources by absolute path. In __FILE__ that would make every clone miss the cache.
 target_compile_options(quorate_options INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
