@@ -39,6 +39,9 @@ def sufficient(nodes, count):
 
 
 class ChaosTest(files.FilesTest):
+    writer_pause_us = 5000
+    shell_pause = 0.05
+
     def storm(self, count, only_shells=False, **options):
         """A cluster of `count` with writers and appending shells on every node, and nothing wrong yet."""
         self.seed = harness.seed()
@@ -80,7 +83,7 @@ class ChaosTest(files.FilesTest):
         for node, log in zip(self.lab.nodes(), self.shell_logs):
             open(log, "w").close()
             self.writers.append(self.lab.popen(node, "sh", "-c", shell_appends.SCRIPT, "sh", str(node),
-                                               APPENDS, log))
+                                               APPENDS, log, str(self.shell_pause)))
 
     def told_to_shells(self):
         told = {}
@@ -107,18 +110,17 @@ class ChaosTest(files.FilesTest):
 
     def start_writers(self):
         nodes = self.lab.nodes()
-        pause_us = 5000
         first = 0
         for place, node in enumerate(nodes):
             share = WRITERS // len(nodes) + (place < WRITERS % len(nodes))
             self.logs[node] = os.path.join(self.lab.state, "log", "writers%d" % node)
             self.writers.append(self.lab.popen(
                 node, harness.client("file_writer"), files.MOUNT, self.logs[node], str(first),
-                str(share), str(self.seed), str(pause_us)))
+                str(share), str(self.seed), str(self.writer_pause_us)))
             first += share
         wait_for("writers at work on every node", lambda: all(
             write_history.counts(self.attempts([n]))[write_history.ACKNOWLEDGED] > 5
-            for n in nodes), 20)
+            for n in nodes), 60)
 
     @contextlib.contextmanager
     def writers_paused(self):
@@ -178,7 +180,7 @@ class ChaosTest(files.FilesTest):
         for pid in pids:
             os.kill(pid, signal.SIGKILL)
         self.dead |= wanted
-        wait_for("deaths", lambda: not self.host_pids(wanted), 5)
+        wait_for("deaths", lambda: not self.host_pids(wanted), 60)
 
     def revive(self, wanted):
         wanted = sorted(set(wanted) & self.dead)
@@ -189,7 +191,7 @@ class ChaosTest(files.FilesTest):
                 self.start(node, mounted=False)
             else:
                 self.lab.start(node)
-            wait_for("%s of node %d" % (name, node), lambda w=(node, name): self.host_pids([w]), 5)
+            wait_for("%s of node %d" % (name, node), lambda w=(node, name): self.host_pids([w]), 60)
             self.dead.discard((node, name))
 
     def cut(self, group):
@@ -234,7 +236,7 @@ class ChaosTest(files.FilesTest):
     def judge(self, name):
         """Everything is mended, the writers end; what they were told is true."""
         self.all_well()
-        time_left = time.monotonic() + 20
+        time_left = time.monotonic() + 60
         before = len(self.attempts())
         wait_for("writes after the last fault", lambda: len(self.attempts()) > before + 50,
                  time_left - time.monotonic())

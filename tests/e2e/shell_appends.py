@@ -3,7 +3,7 @@
 import collections
 from typing import Dict, Iterable, List, Set
 
-# NODE DIRECTORY LOG: appends "NODE NUMBER" until LOG.stop exists, and logs each line with the exit status of its
+# NODE DIRECTORY LOG PAUSE: appends "NODE NUMBER" until LOG.stop exists, and logs each line with the exit status of its
 # echo. It never creates DIRECTORY, so it fails while nothing is mounted.
 SCRIPT = """
 n=0
@@ -11,7 +11,7 @@ while [ ! -e "$3.stop" ]; do
     n=$((n + 1))
     { echo "$1 $n" >>"$2/lines$((n / 1000))"; } 2>/dev/null
     echo "$1 $n $?" >>"$3"
-    sleep 0.05
+    sleep "$4"
 done
 """
 
