@@ -21,6 +21,7 @@ POWER_CUTS = 12 if harness.FULL else 3
 OVERRIDES = 12 if harness.FULL else 1
 
 
+@harness.busy
 class Storm(chaos.ChaosTest):
     """Rounds of one random fault each, some mended before the next, some not."""
 
@@ -103,6 +104,7 @@ class Storm(chaos.ChaosTest):
         self.rounds(5, loss=5)
 
 
+@harness.busy
 class PowerCuts(chaos.ChaosTest):
     def start(self, node, *words, env=(), **more):
         super().start(node, *words, **more, env=[*env, *files.SLOW_DISK])
@@ -128,6 +130,7 @@ class PowerCuts(chaos.ChaosTest):
         self.judge("3 nodes, %d power cuts" % POWER_CUTS)
 
 
+@harness.busy
 class Overrides(chaos.ChaosTest):
     """One node is made to write alone. Whatever leaves the files is shown by pvecm status and can be restored."""
 

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import zlib
 from dataclasses import asdict
 from pathlib import Path
 
@@ -29,6 +30,11 @@ def entry(unit: Unit, command: list[str], **properties: object) -> str:
         " ".join(f"{name} [==[{value}]==]" for name, value in properties.items()))
 
 
+def rank(unit: Unit) -> tuple[int, int]:
+    """Labs are shuffled, since the cases of one file would all load the machine in the same way."""
+    return ORDER.index(unit.load), zlib.crc32(unit.name.encode()) if unit.load == WAITS else 0
+
+
 def run(units: list[Unit], preparations: list[Unit], commit: str, alone: bool = False) -> None:
     """A unit whose preparation fails does not run. The others do."""
     needed = {name for unit in units for name in unit.needs}
@@ -36,7 +42,7 @@ def run(units: list[Unit], preparations: list[Unit], commit: str, alone: bool = 
         needed.update(each.needs if each.name in needed else [])
     text = "".join(entry(each, ["nice", *each.command], FIXTURES_SETUP=each.name, COST=len(units) + 1)
                    for each in preparations if each.name in needed)
-    for place, unit in enumerate(sorted(units, key=lambda unit: ORDER.index(unit.load))):
+    for place, unit in enumerate(sorted(units, key=rank)):
         described = file_of(unit.name, ".json")
         described.parent.mkdir(parents=True, exist_ok=True)
         described.write_text(json.dumps(asdict(unit)))
