@@ -55,6 +55,7 @@ SimNode::~SimNode() = default;
 
 void SimNode::make_machine() {
     totem::RingConfig config = world_.options.ring;
+    token_ = config.token;
     config.self = id_of(index_);
     config.seed = draw(world_.options.seed, Purpose::kBoot, index_, life_);
     if (world_.options.sealed) {

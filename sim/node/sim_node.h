@@ -260,6 +260,7 @@ class SimNode {
     std::optional<Instant> armed_;     // the earliest kWake in the queue, in the world's time
     bool run_scheduled_ = false;
     Instant busy_until_{};
+    Duration token_{};                   // the ring's timeout, which a reload may have changed
     std::optional<Instant> late_until_;  // it has not yet got over a pause; in its own time
     Pause pause_ = Pause::kNone;         // its last one
     Instant stale_until_{};              // till then joins of that time are to come; likewise

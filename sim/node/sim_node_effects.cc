@@ -38,12 +38,16 @@ void SimNode::step(Instant now, const totem::group::StackInput& input) {
     const Instant local = clock_.local(now);
     if (deadline_passed(now)) {
         // The link layer's deadlines pass all the time, and only a long delay concerns the ring.
-        if (networks_ == nullptr || local - *deadline_ > world_.options.ring.token / 2) {
+        if (networks_ == nullptr || local - *deadline_ > token_ / 2) {
             late_until_ = local + world_.options.ring.join;
         }
         note_pause(local);
     }
     last_step_ = local;
+    // Like the ring, the step of a reload has judged a pause by the old timeout.
+    if (const auto* reload = std::get_if<totem::Reconfigure>(std::get_if<totem::Input>(&input))) {
+        token_ = reload->config.token;
+    }
     strike_from_ambush();
     services_.begin_step(stack_machine_ != nullptr && stack_machine_->stack().synchronising());
     machine_->step(local, input, effects_);
@@ -81,12 +85,11 @@ void SimNode::trace_early(const totem::Trace& trace) {
 // one within a token timeout, so it missed that if the node did not run for one and a half. Before
 // its first ring number is on disk it has none, although the link layer has.
 void SimNode::note_pause(Instant local) {
-    const Duration token = world_.options.ring.token;
-    if (local - *deadline_ > token / 2) {
+    if (local - *deadline_ > token_ / 2) {
         world_.recorder.publish(Paused{where()});
         const bool ring_has_deadline = snapshot_ && snapshot_->wake_at;
-        pause_ = ring_has_deadline && local - last_step_ > token + token / 2 ? Pause::kCertain
-                                                                             : Pause::kDoubtful;
+        pause_ = ring_has_deadline && local - last_step_ > token_ + token_ / 2 ? Pause::kCertain
+                                                                               : Pause::kDoubtful;
         stale_until_ = local + world_.options.ring.join;
     }
 }
