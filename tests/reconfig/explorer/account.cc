@@ -60,12 +60,25 @@ void Account::account_device(unsigned node) {
     own.refused = without(own.refused, own.ring);
 }
 
+// After a rescue that no majority has confirmed, a further edit needs a majority by itself, or must
+// still differ from the lawful file only in the votes of the same nodes.
+bool Account::continues_rescue(unsigned node) const {
+    const File& own = file(node);
+    const File& lawful = cores_->file(state_.lawful);
+    return has(state_.rescues, cores_->file(own.parent).edit) &&
+           !cores_->descends(state_.lawful, own.parent) &&
+           (own.is_majority(bit(node)) ||
+            (own.listed() == lawful.listed() && own.votes != lawful.votes));
+}
+
 // A lone node may force such an edit. Whether it does depends on its record of confirmed files.
 void Account::account_rescues() {
     for (const unsigned node : each(running())) {
         if (has_draft(node) && at(node).ring == bit(node) && quorum(node) != Quorum::kNone &&
-            edits_only_votes(*this, node) && !cores_->is_draft(at(node).core)) {
+            (edits_only_votes(*this, node) || continues_rescue(node)) &&
+            !cores_->is_draft(at(node).core)) {
             state_.drafts = without(state_.drafts, bit(file(node).edit));
+            state_.rescues |= site().sleeps ? bit(file(node).edit) : 0U;
         }
     }
 }
@@ -139,6 +152,13 @@ void Account::check_service() {
     state_.served = state_.service != 0 ? state_.served : FileNo{0};
 }
 
+// Without a seal, an outdated node gets the lawful file only by joining a node that has it. The two
+// may have quorum before they reach `other`, which runs that file under an override.
+bool Account::brings_up_to_date(Mask ring, unsigned other) const {
+    return !site().sealed && at(other).file == state_.lawful && (ring & with_file_of(other)) != 0 &&
+           quorum(other) == Quorum::kOverride;
+}
+
 // A ring with an outdated file must not hold up the nodes with the lawful one.
 void Account::check_new_quorum(unsigned node, Mask quorate_before) {
     const Mask ring = at(node).ring;
@@ -160,7 +180,7 @@ void Account::check_new_quorum(unsigned node, Mask quorate_before) {
              each(without(in_reach_of(member) & quorate_before, at(member).ignored))) {
             const bool same_votes = file(other).votes == file(member).votes &&
                                     file(other).device == file(member).device;
-            expect_safe(has_draft(other) || same_votes ||
+            expect_safe(has_draft(other) || same_votes || brings_up_to_date(ring, other) ||
                             !cores_->descends(at(other).file, at(member).file),
                         "starting nodes form a second cluster");
         }

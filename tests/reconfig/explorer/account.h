@@ -28,9 +28,11 @@ class Account : public Situation {
     void account_takeover(unsigned node);
     void account_rivals(unsigned node);
     void account_device(unsigned node);
+    [[nodiscard]] bool continues_rescue(unsigned node) const;
     void account_rescues();
     void account(unsigned node);
     void check_service();
+    [[nodiscard]] bool brings_up_to_date(Mask ring, unsigned other) const;
     void check_new_quorum(unsigned node, Mask quorate_before);
 
     Mask deaf_ = 0;  // only within one move

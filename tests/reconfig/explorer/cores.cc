@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "reconfig/rejoin/executor.h"
+#include "reconfig/rejoin/relation.h"
 #include "totem/core/check.h"
 
 namespace reconfig::rejoin::explorer {
@@ -133,6 +134,10 @@ bool Cores::outwaits_late_port(unsigned node, FileNo file) {
         std::ignore = alone.step(Instant{time}, {}, out);
     }
     return alone.former_votes().has_value();
+}
+
+bool Cores::has_own_fork(CoreNo one, CoreNo other) const {
+    return is_forked_from(core(one).own.standing(), core(other).own.standing());
 }
 
 Peers Cores::peers(const View& view, Mask nodes) const {

@@ -123,6 +123,7 @@ class Cores {
     [[nodiscard]] bool is_draft(CoreNo number) const {
         return core(number).own.standing().is_draft();
     }
+    [[nodiscard]] bool has_own_fork(CoreNo one, CoreNo other) const;
 
   private:
     struct Core {

@@ -1,4 +1,5 @@
 // No story within the bounds of the README.md in this folder breaks a property of corosync.conf.
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 
@@ -82,6 +83,38 @@ TEST(SleepExplorer, ThreeNodesAndAnEdit) {
 TEST(SleepExplorer, TwoNodesAndASpare) {
     expect_no_story({.spare = true, .sleeps = true, .reserve = 1},
                     {.edits = 2, .moves = full() ? 8U : 5U, .nights = 1});
+}
+
+// Only the deep searches reach these. tests/e2e/long_stories_test.py plays them on daemons.
+void expect_allowed(const Site& site, const std::string& story) {
+    const Result result = replay(site, {.edits = 2, .nights = 1}, story);
+    for (const auto& [property, broken] : result.stories) {
+        ADD_FAILURE() << property << ": " << broken;
+    }
+    EXPECT_EQ(result.states, std::ranges::count(story, ';') + 2) << "a move was not played";
+}
+
+TEST(LongStories, ADraftOnAForcedFileEndsNoOverride) {
+    expect_allowed({},
+                   "cut off 1; override on 1; edit own votes on 1; cut off 2; stop 1; "
+                   "edit the entry of 2 on 1 by hand; override on 3");
+}
+TEST(LongStories, AnOutdatedNodeJoinsBesideAnOverride) {
+    expect_allowed({.sealed = false},
+                   "edit own votes on 1; stop 1; stop 3; edit own votes on 3 by hand; "
+                   "override on 3; start 1");
+}
+TEST(LongStories, ANewNodeEditsTheFileThatAddedIt) {
+    expect_allowed({.spare = true, .sleeps = true, .reserve = 1},
+                   "cut off 1; override on 1; edit the entry of 3 on 1; start 3; override on 3; "
+                   "edit the entry of 2 on 3; cut off 2");
+}
+TEST(LongStories, AFurtherEditOfARescueIsForced) {
+    const Site site{.spare = true, .installer = Installer::kOther, .sleeps = true, .reserve = 1};
+    const std::string rescue =
+        "sleep 1; edit all votes to 1 on 1 by hand; stop 2; override on 1; stop 1; ";
+    expect_allowed(site, rescue + "edit the entry of 2 on 1 by hand; start 2");
+    expect_allowed(site, rescue + "edit an option on 1 by hand; override on 1; start 2");
 }
 
 }  // namespace

@@ -1,5 +1,6 @@
 #include "tests/reconfig/explorer/search.h"
 
+#include <sstream>
 #include <unordered_set>
 
 #include "tests/reconfig/explorer/cluster.h"
@@ -12,12 +13,15 @@ class Search {
   public:
     explicit Search(const Site& site) : cores_(site) {}
 
-    Result run(const Bounds& bounds) {
+    // An empty `story` allows every move.
+    Result run(const Bounds& bounds, const std::vector<std::string>& story) {
         queue_.push_back({&*seen_.insert(Cluster(cores_).state()).first});
         for (; next_ < queue_.size() && queue_[next_].depth < bounds.moves; ++next_) {
             const Cluster from(cores_, *queue_[next_].state);
             for (const Move& move : moves_in(from, bounds)) {
-                visit(from, move);
+                if (story.empty() || story[queue_[next_].depth] == text(move)) {
+                    visit(from, move);
+                }
             }
         }
         return {seen_.size(), repaired_.size(), next_ == queue_.size(), stories_};
@@ -94,6 +98,17 @@ class Search {
 
 }  // namespace
 
-Result explore(const Site& site, const Bounds& bounds) { return Search(site).run(bounds); }
+Result explore(const Site& site, const Bounds& bounds) { return Search(site).run(bounds, {}); }
+
+Result replay(const Site& site, const Bounds& bounds, const std::string& story) {
+    std::vector<std::string> moves;
+    std::istringstream rest(story);
+    for (std::string move; std::getline(rest >> std::ws, move, ';');) {
+        moves.push_back(move);
+    }
+    Bounds along = bounds;
+    along.moves = static_cast<unsigned>(moves.size());
+    return Search(site).run(along, moves);
+}
 
 }  // namespace reconfig::rejoin::explorer

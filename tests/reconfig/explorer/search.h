@@ -17,5 +17,8 @@ struct Result {
 };
 
 [[nodiscard]] Result explore(const Site& site, const Bounds& bounds);
+// Searches only the states along `story`, which has the moves as explore() prints them. The
+// commands that end a story are left out, since all are tried.
+[[nodiscard]] Result replay(const Site& site, const Bounds& bounds, const std::string& story);
 
 }  // namespace reconfig::rejoin::explorer

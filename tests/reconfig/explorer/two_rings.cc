@@ -17,6 +17,24 @@ bool can_settle(const Situation& now, unsigned edited, unsigned older) {
            without(both, now.file(edited).listed() & now.file(older).listed()) == 0;
 }
 
+// A node that is a majority alone only by a forced file confirms nothing. So its edit of the node
+// list by hand is a draft, which ends no override.
+bool is_draft_on_forced_file(const Situation& now, unsigned node) {
+    const File& own = now.file(node);
+    return now.at(node).ring == bit(node) && now.cores().is_draft(now.at(node).core) &&
+           !now.cores().descends(now.state().lawful, own.parent) &&
+           own.listed() != now.cores().file(own.parent).listed();
+}
+
+// The file of `older` is itself an edit without a majority. It has added `edited`, which has edited
+// it again without having heard that it is forced. So each side has an edit of its own.
+bool is_edited_by_newcomer(const Situation& now, unsigned older, unsigned edited) {
+    const Node& own = now.at(older);
+    return !now.cores().descends(now.state().lawful, own.file) &&
+           (now.at(edited).ring & now.cores().file(now.file(older).parent).listed()) == 0 &&
+           (now.has_draft(older) || now.cores().has_own_fork(own.core, now.at(edited).core));
+}
+
 // Against a draft, or where both sides have edited, only the lawful file of a majority counts as
 // the older one.
 bool is_older(const Situation& now, unsigned older, unsigned edited) {
@@ -24,7 +42,9 @@ bool is_older(const Situation& now, unsigned older, unsigned edited) {
     const bool succeeded = now.cores().descends(now.at(edited).file, own);
     const bool majority = now.quorum(older) == Quorum::kMajority;
     const bool forced = !now.cores().descends(now.state().lawful, now.at(edited).file);
-    return (succeeded && !now.has_draft(edited) && (forced || majority)) ||
+    const bool ends_override = forced && !is_draft_on_forced_file(now, edited) &&
+                               !is_edited_by_newcomer(now, older, edited);
+    return (succeeded && !now.has_draft(edited) && (ends_override || majority)) ||
            (own == now.state().lawful && majority);
 }
 
