@@ -98,7 +98,7 @@ def wait_for(what, condition, seconds):
         if time.monotonic() > deadline:
             raise AssertionError("not within %s s: %s" % (seconds, what))
         # A condition that starts programs must leave the processors to what it waits for.
-        # The long cases run ten at a time, so their polls must give way further.
+        # The long cases run side by side, so their polls must give way further.
         waited = began - (deadline - seconds)
         time.sleep(min(max(0.02, 4 * (time.monotonic() - began)), max(0.15, waited / 6), 2 if FULL else 0.5,
                        max(0.02, deadline - time.monotonic())))

@@ -10,6 +10,7 @@ from scripts import PAUSE
 
 
 @harness.long_only
+@harness.busy
 class UnsteadyNode(failover_lab.Writers):
     def test_its_host_freezes_for_half_of_the_time(self):
         for _ in range(40):

@@ -101,8 +101,9 @@ def ctest_unit(part: str, folder: str, test: Test, short: list[Case], needs: lis
     name = f"{part}/{test.name}"
     load = ALONE if test.serial else WAITS if "lab" in test.labels else ONE_PROCESSOR
     if "lab" in test.labels and (cases := cases_run_by(test, short)):
-        return Unit(name, python(test.script()[0]), load, needs, {"QUORATE_BUILD": str(ROOT / folder)}, cases)
-    return Unit(name, [THROUGH_CTEST, folder, test.name], load, needs)
+        return Unit(name, python(test.script()[0]), load, needs, {"QUORATE_BUILD": str(ROOT / folder)}, cases,
+                    is_lab=True)
+    return Unit(name, [THROUGH_CTEST, folder, test.name], load, needs, is_lab="lab" in test.labels)
 
 
 def part_all(tests: list[Test], short: list[Case]) -> Iterator[Unit]:
@@ -145,7 +146,7 @@ def long_labs(tests: list[Test], short: list[Case], full: list[Case]) -> Iterato
             places = {"daemons": (FULL | {"QUORATE_PACKAGES": str(ROOT / "build")}, [*needs, PACKAGE])}
         for place, (env, prepared) in places.items():
             yield Unit(f"{place}/{short_name}:{name}".rstrip(":"), python(file), load, prepared, env,
-                       [case.name for case in cases if case.name])
+                       [case.name for case in cases if case.name], is_lab=True)
 
 
 def part_searches() -> Iterator[Unit]:

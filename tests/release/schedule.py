@@ -13,9 +13,9 @@ from results import ROOT
 from unit import ALL_PROCESSORS, ALONE, ENDS_WITH_PARENT, FOLDER, ONE_PROCESSOR, WAITS, Unit, file_of
 
 PROCESSORS = len(os.sched_getaffinity(0))
-# In ctest's jobs. Units that compute leave a fifth of them to labs.
-JOBS = 5 * PROCESSORS
-WEIGHT = {WAITS: 1, ONE_PROCESSOR: 4, ALL_PROCESSORS: 4 * PROCESSORS, ALONE: 1}
+# In ctest's jobs. Units that compute leave a quarter of them to labs, which also wait for admission.
+JOBS = 8 * PROCESSORS
+WEIGHT = {WAITS: 1, ONE_PROCESSOR: 6, ALL_PROCESSORS: 6 * PROCESSORS, ALONE: 1}
 # ctest starts a heavy test only when enough jobs are free at once, which never happens among light ones.
 ORDER = [ALL_PROCESSORS, ONE_PROCESSOR, WAITS, ALONE]
 

@@ -15,6 +15,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import admission
 import results
 import tally
 from results import ROOT, WHOLE, Result
@@ -39,6 +40,7 @@ class Unit:
     env: dict[str, str] = field(default_factory=dict)
     cases: list[str] = field(default_factory=list)  # follow the command; a repetition names only those that failed
     limit_s: int = 1800
+    is_lab: bool = False  # it starts only while the processors keep up
 
 
 def file_of(name: str, suffix: str) -> Path:
@@ -48,7 +50,7 @@ def file_of(name: str, suffix: str) -> Path:
 def execute(unit: Unit, cases: list[str], log: Path) -> int:
     # timeout passes a signal on to the whole process group. Labs must not wait for a unit that only computes.
     command = [*ENDS_WITH_PARENT, "timeout", "--verbose", "--kill-after=60", str(unit.limit_s),
-               *(["nice"] if unit.load in (ONE_PROCESSOR, ALL_PROCESSORS) and not unit.cases else []),
+               *(["nice"] if unit.load in (ONE_PROCESSOR, ALL_PROCESSORS) and not unit.is_lab else []),
                *unit.command, *cases]
     with open(log, "w") as output:
         print("$", *(f"{name}={value}" for name, value in unit.env.items()), *unit.command, *cases, file=output,
@@ -87,6 +89,8 @@ def run(unit: Unit, commit: str) -> Result:
     failed = before.failed_cases.split(",")
     only_failed = repeats and set(failed) <= set(unit.cases)
     log = file_of(unit.name, ".repeated.log" if repeats else ".log")
+    if unit.is_lab:
+        admission.wait_for_room(FOLDER / "admission")
     began = time.monotonic()
     status = execute(unit, failed if only_failed else unit.cases, log)
     output = log.read_text(errors="replace")
