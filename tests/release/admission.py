@@ -13,7 +13,9 @@ import time
 from pathlib import Path
 
 RUNNABLE_PER_PROCESSOR = 3
-SAMPLES, SAMPLE_S = 30, 0.1  # long enough for the last lab to have started its daemons
+PROCESSORS = os.cpu_count() or 1
+SAMPLE_S = 0.1
+SAMPLES = max(5, 60 // max(2, PROCESSORS))  # on a small machine, until the last lab has started its daemons
 LONGEST_WAIT_S = 60  # the load may be another program's
 
 
@@ -27,7 +29,7 @@ def has_room() -> bool:
     for _ in range(SAMPLES):
         time.sleep(SAMPLE_S)
         samples.append(runnable())
-    return statistics.mean(samples) <= RUNNABLE_PER_PROCESSOR * (os.cpu_count() or 1)
+    return statistics.mean(samples) <= RUNNABLE_PER_PROCESSOR * PROCESSORS
 
 
 def wait_for_room(lock: Path) -> None:

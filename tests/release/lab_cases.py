@@ -88,7 +88,7 @@ def cases_of(path: Path, sizes: set[str]) -> Iterator[Case]:
                 busy=any(getattr(each, "busy", None) is True for each in marked),
                 booted=any(base.__name__ == "BootedTest" for base in cls.__mro__),
                 shares_set_up=any("setUpClass" in vars(base) for base in cls.__mro__ if base is not unittest.TestCase),
-                grows=bool(sizes & mentioned), starts_a_release="released" in mentioned)
+                grows=bool(sizes & mentioned), starts_a_release="released" in mentioned or "the_release" in name)
 
 
 def all_cases() -> Iterator[Case]:

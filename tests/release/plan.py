@@ -33,7 +33,8 @@ TIMES_THE_SEEDS = 10
 SHARDS = 4  # of the lint, and of a search under sanitizers
 
 # The names of the preparations.
-TESTS, SANITIZED, PLANTED, PACKAGE = (f"prepare/{name}" for name in ("tests", "sanitized", "planted", "package"))
+TESTS, SANITIZED, PLANTED, PACKAGE, BASELINE = (
+    f"prepare/{name}" for name in ("tests", "sanitized", "planted", "package", "baseline"))
 
 
 @dataclass
@@ -81,6 +82,7 @@ def preparations() -> list[Unit]:
         Unit(SANITIZED, stage("release-sanitizer-build"), ALL_PROCESSORS),
         Unit(PLANTED, ["tests/mutants/run", "-n"], ALL_PROCESSORS),
         Unit(PACKAGE, ["env", "DPKG_DEB_COMPRESSOR_TYPE=none", "packaging/build-deb", "--from", "build"]),
+        Unit(BASELINE, ["tests/support/build-released", "--optimised", "a1b94d6"], ALL_PROCESSORS),
         *(Unit(f"prepare/{suite}", ["packaging/build-deb", "--suite", suite], ALL_PROCESSORS) for suite in SUITES),
         *(Unit(name, ["env", "CMAKE_BUILD_PARALLEL_LEVEL=1", "tests/support/build-released", "--for-tests", commit])
           for name, commit in releases().items()),
@@ -91,25 +93,33 @@ def python(file: str) -> list[str]:
     return [sys.executable, file, "-v"]
 
 
-def cases_run_by(test: Test, short: list[Case]) -> list[str]:
+def cases_run_by(test: Test, short: list[Case]) -> list[Case]:
     file, classes = test.script()
-    return [case.name for case in short if case.file == file and case.name and not case.long_only
+    return [case for case in short if case.file == file and case.name and not case.long_only
             and (not classes or {case.name, case.name.partition(".")[0]} & set(classes))]
+
+
+def load_of(cases: list[Case]) -> str:
+    if any(case.runs_alone for case in cases):
+        return ALONE
+    return ONE_PROCESSOR if any(case.busy or case.booted for case in cases) else WAITS
 
 
 def ctest_unit(part: str, folder: str, test: Test, short: list[Case], needs: list[str]) -> Unit:
     name = f"{part}/{test.name}"
     load = ALONE if test.serial else WAITS if "lab" in test.labels else ONE_PROCESSOR
     if "lab" in test.labels and (cases := cases_run_by(test, short)):
-        return Unit(name, python(test.script()[0]), load, needs, {"QUORATE_BUILD": str(ROOT / folder)}, cases,
-                    is_lab=True)
+        return Unit(name, python(test.script()[0]), ALONE if test.serial else load_of(cases), needs,
+                    {"QUORATE_BUILD": str(ROOT / folder)}, [case.name for case in cases], is_lab=True)
     return Unit(name, [THROUGH_CTEST, folder, test.name], load, needs, is_lab="lab" in test.labels)
 
 
 def part_all(tests: list[Test], short: list[Case]) -> Iterator[Unit]:
     """What ./check --all runs, except its sample of the part sanitizers."""
     for test in tests:
-        yield ctest_unit("all", "build", test, short, [TESTS])
+        own = [case for case in short if case.file == test.script()[0]]
+        if not own or not all(case.long_only for case in own):
+            yield ctest_unit("all", "build", test, short, [TESTS])
     for name in "format", "simulator", "fresh-machine":
         yield Unit(f"all/{name}", stage(name), ALL_PROCESSORS)
     for name in "local-cluster", "quickstart":
@@ -126,7 +136,7 @@ def part_all(tests: list[Test], short: list[Case]) -> Iterator[Unit]:
 def long_labs(tests: list[Test], short: list[Case], full: list[Case]) -> Iterator[Unit]:
     """The parts daemons and packages: each case that --all does not run, or runs at a smaller size."""
     tests = [*tests, Test("local-cluster", [str(ROOT / "tests/e2e/local_cluster_test.py"), "AsCaller"], [], False)]
-    in_all = {(test.script()[0], name) for test in tests for name in cases_run_by(test, short)}
+    in_all = {(case.file, case.name) for test in tests for case in cases_run_by(test, short)}
     groups = defaultdict(list)
     for case in full:
         if case.grows or (case.file, case.name) not in in_all:
@@ -134,8 +144,6 @@ def long_labs(tests: list[Test], short: list[Case], full: list[Case]) -> Iterato
     older = list(releases())
     for (file, name), cases in groups.items():
         short_name = Path(file).name.removesuffix("_test.py")
-        load = (ALONE if any(case.runs_alone for case in cases)
-                else ONE_PROCESSOR if any(case.busy or case.booted for case in cases) else WAITS)
         needs = older if any(case.starts_a_release for case in cases) else []
         places = {"daemons": (FULL, needs)}
         if short_name in PACKAGE_TESTS:
@@ -145,7 +153,7 @@ def long_labs(tests: list[Test], short: list[Case], full: list[Case]) -> Iterato
         elif cases[0].booted:
             places = {"daemons": (FULL | {"QUORATE_PACKAGES": str(ROOT / "build")}, [*needs, PACKAGE])}
         for place, (env, prepared) in places.items():
-            yield Unit(f"{place}/{short_name}:{name}".rstrip(":"), python(file), load, prepared, env,
+            yield Unit(f"{place}/{short_name}:{name}".rstrip(":"), python(file), load_of(cases), prepared, env,
                        [case.name for case in cases if case.name], is_lab=True)
 
 
@@ -214,17 +222,19 @@ def part_packages() -> Iterator[Unit]:
                    needs=[f"prepare/{suite}"])
     yield Unit("packages/dist-upgrade", ["packaging/package_test", "--dist-upgrade"],
                needs=[f"prepare/{suite}" for suite in SUITES])
-    yield Unit("packages/fresh-machine-to-the-end", stage("long-fresh-machine"), ALL_PROCESSORS)
+    yield Unit("packages/fresh-machine-to-the-end", stage("long-fresh-machine"), ALONE)
     # From an empty cache, a first run can take longer than a unit may.
     cache = os.path.join(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "quorate-first-run")
     for case in re.findall(r"cases=\((.*)\)", (ROOT / "packaging/first_run_test").read_text())[0].split():
-        yield Unit(f"packages/first-run-{case}", stage("long-first-run", case), ALONE, env={"CCACHE_DIR": cache})
+        yield Unit(f"packages/first-run-{case}", stage("long-first-run", case), ALONE, env={"CCACHE_DIR": cache},
+                   is_one_case=True)
 
 
 def part_vms() -> Iterator[Unit]:
     names = output(sys.executable, "-B", "tests/vms/kernels_test.py", "--list").split()
     for group in (name for name in names if "." not in name):
-        yield Unit(f"vms/{group}", ["tests/vms/run"], ALONE, [PACKAGE], {"QUORATE_PACKAGES": str(ROOT / "build")},
+        needs = [PACKAGE, BASELINE] if group == "Overload" else [PACKAGE]
+        yield Unit(f"vms/{group}", ["tests/vms/run"], ALONE, needs, {"QUORATE_PACKAGES": str(ROOT / "build")},
                    [name for name in names if name.startswith(group + ".")])
 
 

@@ -40,6 +40,10 @@ class Plan(unittest.TestCase):
         self.assertLessEqual({(case.file, case.name) for case in full if case.grows or case.file not in registered},
                              set(long))
         self.assertNotIn("tests/e2e/example_test.py", dict(long))
+        by_name = {each.name: each for each in plan.part_all(tests, short)}
+        self.assertEqual([each.name for each in by_name.values() if each.is_lab and not each.cases],
+                         ["all/cfs_fuse_mount_test"], "a script without a case to run would fail")
+        self.assertEqual(by_name["all/e2e_cfsd_admin"].load, unit.ALONE)
 
     def test_a_case_grows_by_what_it_names(self):
         mentions = lab_cases.Mentions(SOURCE)

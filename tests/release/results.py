@@ -20,6 +20,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 NAME = "tests/release-results.tsv"
 CODE = [".", ":!" + NAME, ":!*.md", ":!packaging/man"]  # for git: all but the results and the manual
+COUNT = r"# (\d+) units"
 UNCOMMITTED = "+changes"
 
 NOT_RUN, PASSED, FAILED, SKIPPED, NO_PMXCFS = "not-run", "passed", "failed", "skipped", "no-pmxcfs"
@@ -96,12 +97,13 @@ def read() -> Results:
     if not lines:
         return {}
     if not (written_for := re.fullmatch(r"# version (\S+)", lines[0][1])):
-        raise Refusal(f"{NAME}:{lines[0][0]}: expected '# version {version()}'. Delete the file to begin again.")
+        raise Refusal(f"{NAME}:{lines[0][0]}: expected '# version {version()}'. Restore that line, and remove the "
+                      "markers of a merge.")
     if written_for[1] != version():
         return {}
     found: Results = {}
     for number, line in lines[1:]:
-        if line.split("\t") != HEADER:
+        if line.split("\t") != HEADER and not re.fullmatch(COUNT, line):
             result = parse(number, line)
             if found.setdefault(result.unit, result) is not result:
                 raise Refusal(f"{NAME}:{number}: {result.unit} has two lines. Delete one.")
@@ -118,7 +120,8 @@ def editing() -> Iterator[Results]:
         yield results
         rows = [HEADER, *([str(value) or "-" for value in astuple(results[unit])] for unit in sorted(results))]
         with open(ROOT / (NAME + ".new"), "w", encoding="utf-8") as new:
-            new.write(f"# version {version()}\n" + "".join("\t".join(row) + "\n" for row in rows))
+            new.write(f"# version {version()}\n# {len(results)} units\n")
+            new.writelines("\t".join(row) + "\n" for row in rows)
             new.flush()
             os.fsync(new.fileno())
         os.replace(new.name, ROOT / NAME)
@@ -180,9 +183,13 @@ def main() -> int:
         print(f"No test has passed for version {version()}. './check --release' runs them, and writes {NAME}.")
         return 1
     print(*summary(list(results.values()), results), sep="\n")
-    left = sum(not is_done(each, results) for each in results.values())
-    print(f"{left} of {len(results)} units have not passed. './check --release' goes on with them, "
-          f"and {NAME} names each." if left else f"All {len(results)} units have passed.")
+    total = max([len(results), *map(int, re.findall(COUNT, (ROOT / NAME).read_text(errors="replace")))])
+    if total > len(results):
+        print(f"lines that are missing from {NAME}: {total - len(results)}")
+    left = total - sum(is_done(each, results) for each in results.values())
+    earlier = sum(each.verdict == PASSED and not has_present_code(each.commit) for each in results.values())
+    print(f"{left} of {total} units have not passed" if left else f"All {total} units have passed",
+          f", and {earlier} have passed only on earlier code" if earlier else "", f". See {NAME}.", sep="")
     return int(left > 0)
 
 

@@ -71,7 +71,7 @@ class Release(unittest.TestCase):
         return said
 
     def lines(self, *columns):
-        header, *rows = (line.split("\t") for line in self.file.read_text().splitlines()[1:])
+        header, *rows = (line.split("\t") for line in self.file.read_text().splitlines()[2:])
         return {row[0]: " ".join(row[header.index(column)] for column in columns) for row in rows}
 
     def ran(self):
@@ -149,6 +149,14 @@ class Release(unittest.TestCase):
         self.check()
         self.assertEqual(self.ran(), ["test_good"] * 3)
         self.assertRegex(self.lines("commit")["a/one"], r"\+changes$")
+
+    def test_a_lost_line_is_not_taken_for_a_pass(self):
+        self.plan('py("a/one", "A.test_good"), py("b/two", "A.test_good")')
+        self.check("a")
+        self.file.write_text(self.file.read_text().partition("b/two")[0])
+        done = subprocess.run([self.tree / "tests/release/results.py"], text=True, stdout=subprocess.PIPE)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("1 of 2 units have not passed", done.stdout)
 
     def test_bad_input_is_refused_and_changes_nothing(self):
         self.plan('py("a/one", "A.test_good")')

@@ -41,6 +41,7 @@ class Unit:
     cases: list[str] = field(default_factory=list)  # follow the command; a repetition names only those that failed
     limit_s: int = 1800
     is_lab: bool = False  # it starts only while the processors keep up
+    is_one_case: bool = False  # it prints the output of other tests, whose skips it has judged itself
 
 
 def file_of(name: str, suffix: str) -> Path:
@@ -94,7 +95,8 @@ def run(unit: Unit, commit: str) -> Result:
     began = time.monotonic()
     status = execute(unit, failed if only_failed else unit.cases, log)
     output = log.read_text(errors="replace")
-    result = judge(unit.name, status, tally.count(output, THROUGH_CTEST in unit.command))
+    counted = tally.Tally() if unit.is_one_case else tally.count(output, THROUGH_CTEST in unit.command)
+    result = judge(unit.name, status, counted)
     result.seconds, result.commit = round(time.monotonic() - began), commit
     if result.failed:
         errors = re.findall(r"^(?:\d+: )?((?:FAIL: |ERROR: |[\w.]+(?:Error|Expired)\b|\[  FAILED  \] |timeout: ).*)",
