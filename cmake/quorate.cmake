@@ -50,8 +50,17 @@ if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^GNU 12\\."
     # It sees overlaps in "text" + std::string that are not there (GCC bug 105329).
     target_compile_options(quorate_options INTERFACE -Wno-restrict)
 endif()
-# g++ collects no garbage before its heap has 1 GB. That saves a large unit a seventh of its time.
-target_compile_options(quorate_options INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
+# A large unit compiles sooner if g++ collects no garbage below 1 GB, but the largest then needs 2.1 GB instead of 1.6.
+cmake_host_system_information(RESULT processors QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR memory_each_mb "${memory_mb} / ${processors}")
+set(memory_to_spare OFF)
+if(memory_each_mb GREATER_EQUAL 3000)
+    set(memory_to_spare ON)
+endif()
+option(QUORATE_LARGE_HEAP "Let g++ use more memory, to compile sooner" ${memory_to_spare})
+if(QUORATE_LARGE_HEAP AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    target_compile_options(quorate_options INTERFACE --param=ggc-min-heapsize=1048576)
+endif()
 target_include_directories(quorate_options INTERFACE ${CMAKE_SOURCE_DIR})
 # Unity builds include sources by absolute path. In __FILE__ that would make every clone miss the cache.
 target_compile_options(quorate_options INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
