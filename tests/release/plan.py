@@ -21,7 +21,7 @@ PACKAGE_TESTS = ["package", "move", "one_command", "pcs"]  # as in packaging/pac
 # With a filter that leaves out the cases that QUORATE_FULL does not change.
 DEEP_SEARCHES = {
     "reconfig_explorer_test": "-ConfigExplorer.TwoNodes:ConfigExplorer.TwoNodesAndASpare:"
-                              "ConfigExplorer.ThreeNodesAndOneEdit:ConfigExplorer.UnequalVotes",
+                              "ConfigExplorer.ThreeNodesAndOneEdit:ConfigExplorer.UnequalVotes:LongStories.*",
     "cfs_explorer_test": "-FoundStory.*",
 }
 LARGER_WORLDS = {
