@@ -44,7 +44,7 @@ class Reboots(health_lab.HealthTest):
         lab.succeed(1, *trace, *ask)
         calls = lab.run(1, "grep", "^send", "/run/calls").splitlines()
         first = next(number for number, call in enumerate(calls, 1) if "start-check" in call)
-        status, out, _ = lab.attempt(1, *trace, "-e", "inject=sendto:error=EPIPE:when=%d" % first, *ask)
+        status, out, _ = lab.attempt(1, *trace, "-e", "inject=sendto:error=EPIPE:when=%d+" % first, *ask)
         self.assertEqual((status, "did not finish" in out), (1, True), out)
 
     def test_two_node(self):
