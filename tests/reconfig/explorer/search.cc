@@ -18,10 +18,12 @@ class Search {
         queue_.push_back({&*seen_.insert(Cluster(cores_).state()).first});
         for (; next_ < queue_.size() && queue_[next_].depth < bounds.moves; ++next_) {
             const Cluster from(cores_, *queue_[next_].state);
-            for (const Move& move : moves_in(from, bounds)) {
-                if (story.empty() || story[queue_[next_].depth] == text(move)) {
-                    visit(from, move);
-                }
+            std::vector<Move> moves = moves_in(from, bounds);
+            std::erase_if(moves, [&](const Move& move) {
+                return !story.empty() && story[queue_[next_].depth] != text(move);
+            });
+            for (const Move& move : moves) {
+                visit(from, move);
             }
         }
         return {seen_.size(), repaired_.size(), next_ == queue_.size(), stories_};
