@@ -40,6 +40,10 @@ class OneSideWrote(admin_lab.AdminTest):
     def test_a_majority_without_writes(self):
         """It starts first, and then takes what the last survivor wrote."""
         self.ring([OURS] * 3, token=500)
+        # A new cluster writes this file by itself. If the cut interrupted that, the majority would write after all.
+        wait_for("corosync.conf in the tree", lambda: self.lab.run(1, "find", MOUNT + "/corosync.conf", "-size", "+0",
+                                                                   "-printf", "whole", check=False) == "whole", 30)
+        self.spread(1, 2)
         self.power_off(1, 2)
         self.override([3])
         self.write(3, "a", "of the survivor")
