@@ -263,11 +263,12 @@ def a_network_is_not_configured(t):
 
 @row({1: "flapping"}, remedy=False, daemons=("totemd",))
 def a_node_comes_and_goes(t):
-    """Only up to 0.3.0 does such a node stay out by itself. It waits for longer each time, until there is time to
-    compare the views."""
+    """Only up to 0.3.0 does such a node stay out by itself, while a peer of that age reports a quorum without it. It
+    waits for longer each time, until there is time to compare the views."""
     def restart_with(programs):
-        t.lab.run(3, "ln", "-sf", programs + "/totemd", TOOLS)
-        t.systemctl(3, "restart", "totemd")
+        for node in 2, 3:
+            t.lab.run(node, "ln", "-sf", programs + "/totemd", TOOLS)
+            t.systemctl(node, "restart", "totemd")
         t.lab.wait_members(t.nodes, 60)
     restart_with(harness.released("94bb336"))
     enough = threading.Event()
