@@ -57,6 +57,13 @@ check_all_awake() {
         problem "Nodes are asleep. Start them first, and each wakes by itself. For one that is running: totemctl wake NODE"
 }
 
+# Only Quorate's pvecm, beside cfsd, resumes a device whose section has no model.
+warn_of_paused_device() {
+    [[ ! $(option host) || $(option model) ]] ||
+        remark "The quorum device is paused, and nothing will resume it. Proxmox's pvecm calls it \"already configured\"," \
+            "and pve8to9 warns of its votes. Remove it with: pvecm qdevice remove"
+}
+
 store_answer() { # store_answer NODE FUNCTION [ARGUMENT...]: asks only the nodes that have a turn to come
     ! needs_turn "$1" || [[ ${fact[$1.unfinished]-} ]] || on "$@" >"$work/answer-$1"
 }

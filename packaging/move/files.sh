@@ -130,6 +130,7 @@ switch() { # switch TO
     local which
     which=$(having unfinished yes) && problem "$which: an installation was interrupted. Repeat that command first."
     check_switch "$1"
+    [[ $1 == cfsd ]] || warn_of_paused_device
     if [[ $1 == cfsd ]] && any files pmxcfs && warn_of_absent_nodes; then
         report
         # Scripts have always run --local without a question.

@@ -246,6 +246,7 @@ go_back() {
     [[ $only_this == yes ]] || check_cluster
     ! ask_nodes ask_apt corosync corosync || ask_nodes ask_corosync
     check_turns
+    warn_of_paused_device
     if leaves_cfsd; then
         check_switch pmxcfs
     elif any files cfsd; then

@@ -171,6 +171,16 @@ class Transcripts(unittest.TestCase):
             said = self.lab.run(self.back() + " --without " + names)
             self.assertEqual(said[0], "quorate-move: --without needs the name of a node", names)
 
+    def test_the_way_back_names_the_removal_of_a_paused_device(self):
+        for command in "quorate-move back", "quorate-move to-pmxcfs":
+            for paused, device in (False, "model: net\nhost: qnetd"), (True, "host: qnetd"):
+                self.back()
+                for node in self.lab.nodes:
+                    conf = self.lab.roots[node] / "etc/corosync/corosync.conf"
+                    conf.write_text(conf.read_text().replace("model: net", device))
+                said = "\n".join(self.lab.run(command, answer="no"))
+                self.assertEqual("pvecm qdevice remove" in said, paused, said)
+
     def test_a_node_goes_off(self):
         self.play("In the turn of another", self.install(), event="! lab_at 'node1$ dpkg' || lab_switch_off node2")
         self.play("In its own turn", self.install(),
