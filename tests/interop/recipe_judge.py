@@ -8,7 +8,8 @@ from pathlib import Path
 
 RECORDINGS = Path(__file__).resolve().parents[1] / "data" / "recipes"
 # The stacks. "mixed2" is this code with node 2 on the release.
-THIS, RELEASE, PEER, MIXED = "this", "release", "peer", "mixed"
+THIS, RELEASE, EARLIER, PEER, MIXED = "this", "release", "earlier", "peer", "mixed"
+RECORDED = RELEASE, EARLIER, PEER
 # Proxmox's HA resets a node that cannot write for 60 s.
 LONGEST_GAP = 45
 
@@ -52,26 +53,28 @@ def longest_gap(writes, begin, end):
 
 def faults(row, stack, outcome, recorded):
     """`recorded` has the row's outcomes by stack. Where a race has given a stack several, its worst one counts."""
-    rivals = [RELEASE] if stack.startswith(MIXED) else [stack] if stack != THIS else [RELEASE, PEER]
+    rivals = [RELEASE] if stack.startswith(MIXED) else [stack] if stack != THIS else RECORDED
     found = []
     for rival in rivals:
         if not recorded.get(rival):
-            found.append("no recording of the " + rival)
+            found.append("no recording of %s" % rival)
         elif stack == rival:
             if outcome.rank() not in map(Outcome.rank, recorded[rival]):
                 found.append("not as recorded")
         elif outcome.rank() < (worst := min(recorded[rival], key=Outcome.rank)).rank():
             if not (rival == PEER and row.differs):
-                found.append("worse than the %s (%s)" % (rival, worst))
+                found.append("worse than %s (%s)" % (rival, worst))
     if stack == THIS and row.heals and (outcome.idle or not all(outcome.rank())):
         found.append("does not heal")
     return found
 
 
 def judge(row, stack, outcome, recorded):
-    """Returns whether the row passes, and the faults. A known fault never excuses a step back from the release."""
+    """Returns whether the row passes, and the faults. A known fault never excuses a step back from a release."""
     found = faults(row, stack, outcome, recorded)
-    if stack == THIS and row.known_fault and recorded.get(PEER) and not faults(row, MIXED, outcome, recorded):
+    if stack == THIS and row.known_fault and all(
+            recorded.get(rival) and (rival == PEER or outcome.rank() >= min(map(Outcome.rank, recorded[rival])))
+            for rival in RECORDED):
         return True, "known fault: " + ("; ".join(found) or "not seen, so remove the mark")
     return not found, "; ".join(found)
 

@@ -8,7 +8,8 @@ from pathlib import Path
 from unittest import mock
 
 from recipes import TABLES
-from recipe_judge import PEER, RELEASE, THIS, Outcome, judge, longest_gap, record, recordings, sides_of
+from recipe_judge import (EARLIER, PEER, RECORDED, RELEASE, THIS, Outcome, judge, longest_gap, record, recordings,
+                          sides_of)
 from recipe_steps import THREE, Row
 
 WHOLE = Outcome(("123",), True, "", "")
@@ -19,16 +20,17 @@ DEAD = Outcome((), True, "", "123")
 SPLIT = Outcome(("1", "23"), True, "", "")
 
 
-def passes(outcome, release, peer, stack=THIS, **marks):
-    return judge(Row("row", THREE, [], **marks), stack, outcome, {RELEASE: release, PEER: peer})[0]
+def passes(outcome, release, peer, stack=THIS, earlier=(SPLIT,), **marks):
+    return judge(Row("row", THREE, [], **marks), stack, outcome, {RELEASE: release, EARLIER: earlier, PEER: peer})[0]
 
 
 class Judge(unittest.TestCase):
-    def test_the_facts_count_in_their_order_against_either_recording(self):
+    def test_the_facts_count_in_their_order_against_each_recording(self):
         for better, worse in itertools.combinations([WHOLE, STOPPED, LOST, DEAD, SPLIT], 2):
             self.assertTrue(passes(better, [worse], [better]))
             self.assertFalse(passes(worse, [better], [worse]))
             self.assertFalse(passes(worse, [worse], [better]))
+            self.assertFalse(passes(worse, [worse], [worse], earlier=[better]))
 
     def test_a_row_that_heals_needs_every_fact_and_every_node(self):
         self.assertTrue(passes(ALONE, [WHOLE], [WHOLE]))
@@ -36,13 +38,15 @@ class Judge(unittest.TestCase):
             self.assertEqual(passes(outcome, [SPLIT], [SPLIT], heals=True), outcome == WHOLE)
 
     def test_a_mixed_cluster_is_held_against_the_release_alone(self):
-        self.assertTrue(passes(SPLIT, [SPLIT], [WHOLE], "mixed1", heals=True))
+        self.assertTrue(passes(SPLIT, [SPLIT], [WHOLE], "mixed1", earlier=[WHOLE], heals=True))
         self.assertFalse(passes(LOST, [WHOLE], [LOST], "mixed1", known_fault=True))
 
     def test_no_mark_excuses_a_step_back_or_a_missing_recording(self):
         for mark in {"known_fault": True}, {"differs": "two-histories"}:
             self.assertTrue(passes(LOST, [LOST], [WHOLE], **mark))
             self.assertFalse(passes(SPLIT, [LOST], [WHOLE], **mark))
+            self.assertFalse(passes(LOST, [LOST], [WHOLE], earlier=[WHOLE], **mark))
+            self.assertFalse(passes(WHOLE, [WHOLE], [WHOLE], earlier=[], **mark))
             self.assertFalse(passes(WHOLE, [], [WHOLE], **mark))
             self.assertFalse(passes(WHOLE, [WHOLE], [], **mark))
 
@@ -76,10 +80,10 @@ class Table(unittest.TestCase):
     def test_names_are_unique(self):
         self.assertEqual(len({row.name for row in self.rows}), len(self.rows))
 
-    def test_each_row_has_both_recordings(self):
+    def test_each_row_has_all_recordings(self):
         for table, rows in TABLES.items():
             self.assertEqual({(name, stack) for name, stacks in recordings(table).items() for stack in stacks},
-                             {(row.name, stack) for row in rows for stack in (RELEASE, PEER)})
+                             {(row.name, stack) for row in rows for stack in RECORDED})
 
     def test_each_exception_names_a_row_of_the_manual(self):
         page = (Path(__file__).resolve().parents[2] / "docs/admin/migration.md").read_text("utf-8")

@@ -12,9 +12,9 @@ import changes
 import harness
 import sides_lab
 from machines import CONF, KEY, SHARED_CONF, Machines
-from recipe_judge import LONGEST_GAP, MIXED, PEER, RELEASE, Outcome, digits, longest_gap, sides_of
+from recipe_judge import EARLIER, LONGEST_GAP, MIXED, PEER, RELEASE, Outcome, digits, longest_gap, sides_of
 
-RELEASE_COMMIT = "9979f30b"
+COMMITS = {RELEASE: "90a3821c", EARLIER: "9979f30b"}
 HERE = Path(__file__).resolve().parent
 QNETD = "qnetd"  # stands for the last machine, in a layout with a device
 TOOLS = "corosync-quorumtool", "corosync-cfgtool", "corosync-cmapctl"
@@ -47,8 +47,8 @@ CERTIFICATES = {}  # archives by folder. All labs share them, since keys take lo
 
 
 @functools.cache
-def release():
-    return harness.released(RELEASE_COMMIT)
+def programs_of(stack):
+    return Path(harness.released(COMMITS[stack]) if stack in COMMITS else harness.BIN)
 
 
 def real_pmxcfs():
@@ -105,7 +105,7 @@ class Lab(Machines):
                     harness.PEER_ENV[1], harness.PEER, name, name, name)
         else:
             with ONCE:
-                folder = Path(release() if self.stack in (RELEASE, MIXED + str(node)) else harness.BIN)
+                folder = programs_of(RELEASE if self.stack == MIXED + str(node) else self.stack)
             links.update({name: folder / name for name in ("totemd", "cfsd", "pvecm", "totemctl")})
             links.update(dict.fromkeys(TOOLS, folder / "totemctl"), pmxcfs=folder / "cfsd", corosync=folder / "totemd")
         if files == "pmxcfs":

@@ -17,7 +17,7 @@ import harness  # noqa: E402
 import recipe_files  # noqa: E402
 import recipe_public  # noqa: E402
 import recipe_votes  # noqa: E402
-from recipe_judge import MIXED, PEER, RELEASE, THIS, judge, record, recordings  # noqa: E402
+from recipe_judge import MIXED, RECORDED, THIS, judge, record, recordings  # noqa: E402
 from recipe_lab import Lab  # noqa: E402
 from recipe_steps import perform  # noqa: E402
 
@@ -44,7 +44,7 @@ class Run:
 
     def check(self, table, row, stack):
         """Returns whether the row passes, and its line of the report."""
-        began, recording = harness.now(), self.options.record and stack in (RELEASE, PEER)
+        began, recording = harness.now(), self.options.record and stack in RECORDED
 
         def verdict(outcome):
             if isinstance(outcome, Exception):
@@ -87,11 +87,11 @@ def main(words):
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("rows", nargs="*", default=["*"], help="names of rows or tables, with * and ?")
     parser.add_argument("-s", "--stack", action="append",
-                        choices=[THIS, RELEASE, PEER, MIXED, *(MIXED + node for node in "12345")],
+                        choices=[THIS, *RECORDED, MIXED, *(MIXED + node for node in "12345")],
                         help="may be repeated; the default is this code, and mixedN has node N on the release")
     parser.add_argument("-j", "--jobs", type=int, default=os.environ.get("QUORATE_TWINS", "4"), help="labs at once")
     parser.add_argument("--times", type=int, default=1, help="play each row that often")
-    parser.add_argument("--record", action="store_true", help="store the outcomes of the release and the peer")
+    parser.add_argument("--record", action="store_true", help="store the outcomes of the releases and the peer")
     parser.add_argument("--logs", type=Path, metavar="FOLDER", help="keep the logs there, also of rows that pass")
     parser.add_argument("--list", action="store_true", help="only print the rows' names")
     options = parser.parse_intermixed_args(words)
