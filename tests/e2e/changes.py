@@ -46,6 +46,9 @@ def install_device_programs(lab: Machines) -> None:
         lab.shell(machine, """for program in %s/usr/*bin/corosync-q[dn]* %s/usr/bin/{certutil,pk12util}; do
             printf '#!/bin/sh\\nLD_LIBRARY_PATH=%s/libs exec %%s "$@"\\n' $program >%s/${program##*/}
             chmod +x %s/${program##*/}; done""" % (harness.PEER, CERTUTIL, harness.PEER, TOOLS, TOOLS))
+        # Encrypting the exported certificate, with an empty password, would take 3 s of processor time on each node.
+        lab.run(machine, "sed", "-i", '2s/^/case " $* " in *" -o "*) set -- "$@" -C NONE;; esac; /',
+                TOOLS + "/pk12util")
 
 
 def start_arbiter(lab: Machines, machine: int) -> None:
