@@ -404,7 +404,7 @@ bool may_replace(const Run& run, const std::vector<SavedFile>& files) {
         }
     }
     return list.empty() || run.values.flag("force") ||
-           dialog::agrees(run.context, {list + "Replace these current files?",
+           dialog::agrees(run.context, {list + replacement_question(files),
                                         dialog::Unattended::kRefusesUnlessPiped, true});
 }
 

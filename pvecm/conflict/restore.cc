@@ -1,5 +1,11 @@
 #include "pvecm/conflict/restore.h"
 
+#include <algorithm>
+#include <filesystem>
+#include <map>
+
+#include "cfs/core/tree/name.h"
+#include "pvecm/conflict/files_report.h"
 #include "pvecm/dialog/progress.h"
 
 namespace pvecm {
@@ -29,6 +35,22 @@ std::string write_saved(FileWriter& writer, const std::string& path, const Saved
 // Names come from another node. None may lead out of the directory.
 bool stays_inside(const std::string& path) {
     return path.starts_with('/') && (path + '/').find("/../") == std::string::npos;
+}
+
+// By id, the nodes of the guests whose saved file relates to the current one as `relation` says.
+std::map<std::uint32_t, std::string> guests_among(const std::vector<SavedFile>& files,
+                                                  std::string_view relation) {
+    std::map<std::uint32_t, std::string> nodes;
+    for (const SavedFile& saved : files) {
+        const std::filesystem::path path = saved.file.path;
+        const std::filesystem::path node = path.parent_path().parent_path();
+        const auto id = cfs::guest_id(path.filename().string());
+        if (saved.current == relation && id && node.parent_path() == "/nodes" &&
+            cfs::guest_type(path.parent_path().filename().string())) {
+            nodes[*id] = printable_path(node.filename().string());
+        }
+    }
+    return nodes;
 }
 
 }  // namespace
@@ -82,6 +104,26 @@ std::vector<RestoreResult> restore_files(const Context& context, FileWriter& wri
         }
     }
     return results;
+}
+
+std::string replacement_question(const std::vector<SavedFile>& files) {
+    const auto deletions = std::ranges::count(files, SavedFile::kPresent, &SavedFile::current);
+    if (deletions == 0) {
+        return "Replace these current files?";
+    }
+    const auto created = guests_among(files, SavedFile::kMissing);
+    std::string deleted;
+    std::string moved;
+    for (const auto& [id, node] : guests_among(files, SavedFile::kPresent)) {
+        const auto target = created.find(id);
+        std::string& list = target == created.end() ? deleted : moved;
+        list += (list.empty() ? "" : ", ") + std::to_string(id);
+        list += target == created.end() ? " on " + node : " from " + node + " to " + target->second;
+    }
+    return "Files and directories that would be deleted: " + std::to_string(deletions) + '\n' +
+           (deleted.empty() ? "" : "Guests that would be deleted: " + deleted + '\n') +
+           (moved.empty() ? "" : "Guests that would move: " + moved + '\n') +
+           "Replace or delete these current files?";
 }
 
 std::string not_restored_text(std::size_t files) {

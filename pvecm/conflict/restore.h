@@ -30,6 +30,10 @@ struct RestoreResult {
                                                        const std::vector<SavedFile>& files,
                                                        const RestoreOptions& options);
 
+// What to ask below the list of the current files that a restore of `files` replaces or deletes. It
+// counts the deletions, and names the guests that would be deleted or moved.
+[[nodiscard]] std::string replacement_question(const std::vector<SavedFile>& files);
+
 [[nodiscard]] std::string not_restored_text(std::size_t files);
 
 }  // namespace pvecm

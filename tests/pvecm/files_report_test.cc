@@ -45,6 +45,22 @@ TEST(FilesReport, EscapesControlCharactersInNames) {
     EXPECT_EQ(pvecm::printable_path("\u009b2J \u00db"), "\\xc2\\x9b2J \u00db");
 }
 
+TEST(RestoreFiles, TheQuestionCountsDeletionsAndNamesGuests) {
+    std::vector<SavedFile> files{{{"/nodes/a/lxc/100.conf", "file"}, SavedFile::kDiffers},
+                                 {{"/nodes/c/lxc/102.conf", "file"}, SavedFile::kMissing},
+                                 {{"/nodes/b/lxc/103.conf", "removed"}, SavedFile::kSame}};
+    EXPECT_EQ(pvecm::replacement_question(files), "Replace these current files?");
+    for (const char* path : {"/nodes/b", "/nodes/b/lxc/102.conf", "/nodes/b/qemu-server/101.conf",
+                             "/nodes/d/lxc/99.conf", "/nodes/b/other/104.conf", "/lxc/105.conf"}) {
+        files.push_back({{path, "removed"}, SavedFile::kPresent});
+    }
+    EXPECT_EQ(pvecm::replacement_question(files),
+              "Files and directories that would be deleted: 6\n"
+              "Guests that would be deleted: 99 on d, 101 on b\n"
+              "Guests that would move: 102 from b to c\n"
+              "Replace or delete these current files?");
+}
+
 TEST(RestoreFiles, NeverReplacesAFileThatAppearedMeanwhile) {
     const Directory directory;
     write_file(directory / "tree/a", "newer");
