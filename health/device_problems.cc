@@ -56,8 +56,37 @@ std::vector<Step> remove_absent_nodes(const Facts& facts) {
     return steps;
 }
 
+// qnetd decides for all clients of a cluster at once, so if one waits, the silent ones do too.
+Nodes waiting_members(const Facts& facts) {
+    if (members_whose_device(facts, Device::kWaiting).empty()) {
+        return {};
+    }
+    return facts.where([](const NodeFacts& node) {
+        return node.device == Device::kWaiting || node.device == Device::kSilent;
+    });
+}
+
+// Where the remedy is a pause, it does not matter why a daemon is silent.
+Nodes members_without_daemon(const Facts& facts) {
+    const bool with_silent = device_awaits_pause(facts) && waiting_members(facts).empty();
+    return facts.where([with_silent](const NodeFacts& node) {
+        return node.device == Device::kDown || (with_silent && node.device == Device::kSilent);
+    });
+}
+
+// A restart of a waiting daemon would leave qnetd to the removed node that it waits for.
+void check_silent_daemons(const Facts& facts, Findings& found) {
+    const Nodes waiting = waiting_members(facts);
+    const Nodes silent = members_whose_device(facts, Device::kSilent);
+    if (!waiting.empty()) {
+        found.push_back({.cause = Cause::kDeviceNoVote, .nodes = waiting, .variant = "waiting"});
+    } else if (!silent.empty() && !device_awaits_pause(facts)) {
+        found.push_back({.cause = Cause::kDeviceNoVote, .nodes = silent, .variant = "silent"});
+    }
+}
+
 void check_device_daemons(const Facts& facts, Findings& found) {
-    Finding down{.cause = Cause::kDeviceDown, .nodes = members_whose_device(facts, Device::kDown)};
+    Finding down{.cause = Cause::kDeviceDown, .nodes = members_without_daemon(facts)};
     if (down.nodes.empty()) {
         return;
     }
@@ -81,7 +110,8 @@ void check_device_votes(const Facts& facts, Findings& found) {
                     .nodes = members_whose_device(facts, Device::kNoVote),
                     .detail = facts.votes.device_host,
                     .otherwise = new_certificates(facts)};
-    const bool reached = !members_whose_device(facts, Device::kVotes).empty();
+    const bool reached =
+        !members_whose_device(facts, Device::kVotes).empty() || !waiting_members(facts).empty();
     if (!reached && !facts.votes.device_host.empty()) {
         no_vote.remedy = {{kNoNode, "systemctl start corosync-qnetd", facts.votes.device_host}};
     }
@@ -95,7 +125,12 @@ void check_device_pause(const Facts& facts, Findings& found) {
         return;
     }
     Finding paused{.cause = Cause::kDevicePaused, .nodes = {facts.self}, .others = facts.absent()};
-    if (paused.others.empty()) {
+    paused.otherwise = {{facts.self, "pvecm qdevice remove"}};
+    if (facts.device.qnetd_node != kNoNode) {
+        paused.variant = "member";
+        paused.others = {facts.device.qnetd_node};
+        paused.remedy.swap(paused.otherwise);
+    } else if (paused.others.empty()) {
         paused.remedy = {device_repair(facts)};
     } else {
         paused.variant = "missing";
@@ -111,8 +146,7 @@ bool can_repair_device(const Facts& facts) {
 }
 
 bool device_daemon_is_unneeded(const Facts& facts) {
-    return device_awaits_pause(facts) &&
-           contains(members_whose_device(facts, Device::kDown), facts.self);
+    return device_awaits_pause(facts) && contains(members_without_daemon(facts), facts.self);
 }
 
 void check_device_certificates(const Facts& facts, Findings& found) {
@@ -130,6 +164,7 @@ void check_device_certificates(const Facts& facts, Findings& found) {
 }
 
 void check_device(const Facts& facts, Findings& found) {
+    check_silent_daemons(facts, found);
     check_device_daemons(facts, found);
     check_device_votes(facts, found);
     check_device_pause(facts, found);

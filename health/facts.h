@@ -18,7 +18,14 @@ namespace health {
 enum class Presence : std::uint8_t { kDown, kNoAnswer, kRunning };
 
 // The quorum device, as one member sees it.
-enum class Device : std::uint8_t { kNone, kDown, kNoVote, kVotes };
+enum class Device : std::uint8_t {
+    kNone,
+    kDown,
+    kSilent,   // registered, but it does not poll. Only its own host can tell kWaiting from kDown
+    kWaiting,  // connected to qnetd, which has not decided
+    kNoVote,
+    kVotes,
+};
 
 struct NodeFacts {
     NodeId id = kNoNode;
@@ -71,6 +78,7 @@ struct DeviceFacts {
     bool should_vote = false;   // by the number of nodes
     // It is not paused and uses TLS, and this host lacks the certificates.
     bool lacks_certificates = false;
+    NodeId qnetd_node = kNoNode;  // the listed node that is known to be qnetd's host, if any
 };
 
 // The nodes that run pmxcfs, as one cfsd knows them.

@@ -268,12 +268,11 @@ void check_files(const Facts& facts, Findings& found) {
     }
     check.check_lagging();
     if (!facts.saved_on.empty()) {
-        found.push_back(
-            {.cause = Cause::kSavedChanges,
-             .nodes = facts.saved_on,
-             .variant = facts.changes_undone ? "" : "foreign",
-             .remedy = {{facts.self, facts.changes_undone ? "pvecm conflict restore -all"
-                                                          : "pvecm conflict dismiss"}}});
+        // A restore can delete guests, and a dismissal their only copy. So neither is the remedy.
+        found.push_back({.cause = Cause::kSavedChanges,
+                         .nodes = facts.saved_on,
+                         .variant = facts.changes_undone ? "" : "foreign",
+                         .remedy = {{facts.self, "pvecm conflict show"}}});
     }
 }
 

@@ -8,7 +8,8 @@ namespace health {
 namespace {
 
 // No missing node is to blame if there is none, or if the device's vote would be enough and another
-// member has it.
+// member has it. Nor is one while qnetd has not decided: an override removes the device, and so
+// would leave its vote to a removed node.
 bool lacks_only_device(const Facts& facts) {
     const VoteFacts& votes = facts.votes;
     const NodeFacts* self = facts.find(facts.self);
@@ -16,7 +17,7 @@ bool lacks_only_device(const Facts& facts) {
         votes.present + votes.device < votes.needed) {
         return false;
     }
-    return facts.absent().empty() ||
+    return facts.absent().empty() || self->device == Device::kWaiting ||
            (device_daemon_is_unneeded(facts) &&
             std::ranges::count(facts.nodes, Device::kVotes, &NodeFacts::device) != 0);
 }

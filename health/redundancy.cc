@@ -52,6 +52,12 @@ class Survivors {
         std::erase_if(members_, [node](const Member& member) { return member.id == node; });
     }
 
+    void lose_device() {
+        for (Member& member : members_) {
+            member.device = Device::kNoVote;
+        }
+    }
+
     [[nodiscard]] std::int64_t votes() const {
         return sum(false) + (device_votes() ? votes_.device : 0);
     }
@@ -239,6 +245,9 @@ Outlook outlook_without(const Facts& facts, NodeId node) {
     }
     Survivors rest(facts);
     rest.remove(node);
+    if (node == facts.device.qnetd_node) {
+        rest.lose_device();
+    }
     if (!facts.votes.quorate || !rest.quorate()) {
         return {Result::kLosesQuorum, rest.votes()};
     }

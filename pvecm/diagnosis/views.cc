@@ -260,6 +260,10 @@ std::string device_cell(health::Device device) {
             return "votes";
         case health::Device::kNoVote:
             return "gives no vote";
+        case health::Device::kWaiting:
+            return "waits for qnetd's decision";
+        case health::Device::kSilent:
+            return "corosync-qdevice waits for qnetd, or does not answer";
         case health::Device::kDown:
         case health::Device::kNone:
             break;

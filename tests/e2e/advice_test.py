@@ -132,7 +132,7 @@ class Outages(health_lab.HealthTest):
     def advice(self, nodes, away):
         """The first remedy that can be followed, as (machine, command) for each step."""
         for node in nodes:
-            for remedy in filter(None, (finding["remedy"] for finding in ongoing(self.explain(node)))):
+            for remedy in filter(None, map(health_lab.decided, ongoing(self.explain(node)))):
                 steps = [(step["node"] or self.arbiter, step["command"]) for step in remedy["steps"]]
                 if_off = remedy["condition"].endswith("node is off")
                 if (away or not if_off) and not any(machine in away + [self.arbiter] for machine, _ in steps):

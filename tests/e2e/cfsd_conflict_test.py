@@ -240,7 +240,7 @@ class BothSidesWrote(admin_lab.AdminTest):
             wait_for("saved changes in the status of node %d" % node, lambda n=node: [
                 [holder["id"] for holder in each["nodes"]] for each in self.files_status(n)["saved"]] == [losers], 10)
         self.assertRegex(self.pvecm(here, "status"),
-                         r"Changes were saved aside\n(.*\n)+.*pvecm conflict show.*\n.*pvecm conflict restore -all\n$")
+                         r"Changes were saved aside\n(.*\n)+.*pvecm conflict restore.*\n.*: pvecm conflict show\n$")
         self.assertIn("differs  /etc/pve/both", self.pvecm(here, "conflict", "show"))
         self.assertIn("nothing was dismissed", self.pvecm(here, "conflict", "dismiss", status=255))
         self.assertIn("not among the saved files", self.pvecm(here, "conflict", "restore", "same", status=1))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Which side keeps its files, and that health names the command that brings the other side's changes back."""
+"""Which side keeps its files, and how the other side's changes are reported and brought back."""
 
 import json
 import unittest
@@ -66,7 +66,7 @@ class RepairedNode(ServiceTest):
             self.assertEqual((self.read(node, "both"), len(self.listing(node, "live"))), ("live", 100))
 
     def bring_back(self):
-        self.assertEqual(self.remedies(3), ["pvecm conflict restore -all"])
+        self.assertEqual(self.remedies(3), ["pvecm conflict show"])
         self.assertIn("leave out -to", self.pvecm(3, "conflict", "restore", "-all", "both", status=255))
         self.assertIn("/etc/pve/both", self.pvecm(3, "conflict", "restore", "-all", status=255))
         self.assertEqual(self.read(3, "both"), "live")
@@ -149,11 +149,20 @@ class Restore(ServiceTest):
                          "differs  /etc/pve/nodes/a/lxc/100.conf .*now /etc/pve/nodes/c/lxc/100.conf")
         self.assertRegex(self.pvecm(3, "conflict", "show"),
                          r"The last verdict kept the files of node[12]: .* \(rule in-service\)\.\n")
-        self.assertIn("nodes/c/lxc/100.conf", self.pvecm(3, "conflict", "restore", "-all", status=255))
+        self.assertRegex(self.pvecm(3, "conflict", "restore", "-all", status=255),
+                         r"(?s)nodes/c/lxc/100.conf.*would be deleted: \d+\nGuests that would move: 102 from a to b\n")
         self.assertEqual(self.saved_files(3)["nodes/a/lxc/100.conf"], "ab")
         self.pvecm(3, "conflict", "restore", "-all", "-force")
         self.assertEqual(sorted(self.lab.run(3, "env", "-C", MOUNT, "grep", "-r", ".", "d", "f", "nodes").split()), [
             "d:y", "f/1:x", "nodes/b/lxc/102.conf:a", "nodes/c/lxc/100.conf:ab", "nodes/c/lxc/101.conf:a"])
+
+    @harness.long_only
+    def test_the_question_names_the_guests_of_a_deleted_node_directory(self):
+        self.part(3, "mkdir -p nodes/b/lxc; cd nodes/b/lxc; touch 100.conf 101.conf", "rm -r nodes/b", "touch f")
+        self.assertEqual(self.remedies(1), ["pvecm conflict show"])
+        self.assertIn("would be deleted: 4\nGuests that would be deleted: 100 on b, 101 on b\n",
+                      self.pvecm(1, "conflict", "restore", "-all", status=255))
+        self.assertEqual(self.listing(3, "nodes/b/lxc"), ["100.conf", "101.conf"])
 
     @harness.long_only
     def test_files_from_outside_the_cluster_come_back_only_on_request(self):
@@ -169,7 +178,7 @@ class Restore(ServiceTest):
         self.lab.run(3, "mv", "/run/conf", HOST_CONF)
         self.start(3)
         self.wait_synced([1, 2, 3])
-        self.assertEqual(self.remedies(1), ["pvecm conflict dismiss"])
+        self.assertEqual(self.remedies(1), ["pvecm conflict show"])
         self.assertIn("made apart from the cluster", self.attempt(1, "explain")[1])
         said = self.pvecm(1, "conflict", "restore", "-all", "-force")
         self.assertNotIn("own", self.listing(1))

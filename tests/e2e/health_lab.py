@@ -52,6 +52,22 @@ def steps_of(finding: Json) -> list[Json]:
     return [step for choice in ("remedy", "otherwise") if finding[choice] for step in finding[choice]["steps"]]
 
 
+def decided(finding: Json) -> Json | None:
+    """Its remedy. For saved changes that only lists them, so this has what an administrator then chooses."""
+    remedy: Json | None = finding["remedy"]
+    if remedy is None or finding["cause"] != "saved_changes":
+        return remedy
+    command = "pvecm conflict " + ("dismiss" if finding["variant"] == "foreign" else "restore -all")
+    return {**remedy, "steps": [{**step, "command": command} for step in remedy["steps"]]}
+
+
+def commands_in(view: str, findings: list[Json]) -> set[str]:
+    """`status` leaves out each choice that names qnetd's host."""
+    choices = [finding[key]["steps"] for finding in findings for key in ("remedy", "otherwise") if finding[key]]
+    return {step["command"] for steps in choices for step in steps
+            if view != "status" or not re.search("corosync-qnetd|qdevice setup", str(steps))}
+
+
 def ongoing(said: Json) -> list[Json]:
     return [finding for finding in said["problems"] + said["warnings"] if not finding["past"]]
 
@@ -134,12 +150,11 @@ class HealthTest(machines.MachinesTest):
         texts = {"explain": self.text(node)}
         if self.tool == "pvecm" and said["text"] != "This node is in no cluster.":
             texts["status"] = self.lab.attempt(node, "pvecm", "status")[1]
-        commands = {step["command"] for finding in findings for step in steps_of(finding)}
         for name, text in texts.items():
             # status has blocks of its own for this node's files.
             shown = [finding for finding in findings if name == "explain" or (
                 finding["cause"] != "saved_changes" and finding["advice"] != said["files"]["advice"])]
-            if {found["command"] for found in PRINTED.finditer(text)} != commands or not all(
+            if {found["command"] for found in PRINTED.finditer(text)} != commands_in(name, findings) or not all(
                     finding["text"] in text for finding in shown):
                 return "%s: %s" % (name, text)
         if ("No problem is known" in texts["explain"]) != (not said["problems"]):

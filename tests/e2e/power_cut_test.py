@@ -323,7 +323,7 @@ class PowerCuts(health_lab.HealthTest):
         """The first steps, as (machine, command), that were not just tried and discard nothing of the cluster."""
         for machine in machines:
             for finding in self.problems(machine):
-                remedy = finding["remedy"] or {"steps": [], "condition": ""}
+                remedy = health_lab.decided(finding) or {"steps": [], "condition": ""}
                 steps = tuple((step["node"] or machine, step["command"]) for step in remedy["steps"])
                 words = finding["text"] + finding["advice"]
                 if re.search("(?i)repeat", words) and "pvecm " + name_of(self.command) in words:

@@ -1,6 +1,7 @@
 // Advice on a quorum device that `pvecm qdevice repair` looks after.
 #include <gtest/gtest.h>
 
+#include "health/redundancy.h"
 #include "tests/health/clusters.h"
 
 namespace health::health_test {
@@ -68,7 +69,10 @@ TEST(DeviceAdvice, APauseThatShouldHaveEndedNeedsARepair) {
         EXPECT_EQ(warnings_of(with_ffsplit(count, true)),
                   "qdevice_paused 1: 1 pvecm qdevice repair");
     }
-    EXPECT_EQ(commands_for(without_last(with_ffsplit(4, true)), Cause::kDevicePaused), " | ");
+    EXPECT_EQ(commands_for(with_ffsplit(2, true), Cause::kDevicePaused),
+              "pvecm qdevice repair | pvecm qdevice remove");
+    EXPECT_EQ(commands_for(without_last(with_ffsplit(4, true)), Cause::kDevicePaused),
+              " | pvecm qdevice remove");
     for (const Facts& facts : beyond_repair(with_ffsplit(2, true))) {
         EXPECT_EQ(commands_for(facts, Cause::kDevicePaused), "none");
     }
@@ -150,6 +154,41 @@ TEST(DeviceAdvice, ASurvivorWithoutTheVoteIsToldOfARemovedNode) {
               "no_quorum/device 1!; qdevice_no_vote 1: 0 systemctl start corosync-qnetd");
     EXPECT_NE(problem_of(health.problems.back()).advice.find("removed may still run"),
               std::string_view::npos);
+}
+
+TEST(DeviceAdvice, ADaemonThatWaitsForQnetdIsNeitherRestartedNorRemoved) {
+    Facts facts = with_ffsplit(2);
+    facts.nodes[0].device = Device::kWaiting;
+    facts.nodes[1].device = Device::kSilent;
+    EXPECT_EQ(commands_for(facts, Cause::kDeviceDown), "none");
+    EXPECT_EQ(commands_for(facts, Cause::kDeviceNoVote), " | ");
+    EXPECT_EQ(assess(facts).problems.back().nodes, facts.members());
+
+    facts = without_last(with_ffsplit(2));
+    facts.nodes[0].device = Device::kWaiting;
+    facts.votes.present = 1;
+    facts.votes.quorate = false;
+    EXPECT_EQ(problems_of(facts), "no_quorum/device 1!; silent 2; qdevice_no_vote/waiting 1");
+}
+
+TEST(DeviceAdvice, AnotherMembersSilentDaemonIsRestartedOnlyIfItDoesNotAnswer) {
+    Facts facts = with_ffsplit(2);
+    facts.nodes[1].device = Device::kSilent;
+    EXPECT_EQ(problems_of(facts), "qdevice_no_vote/silent 2: 2 systemctl restart corosync-qdevice");
+    EXPECT_TRUE(problem_of(Cause::kDeviceNoVote, "silent").condition.starts_with("Only if"));
+    facts = with_ffsplit(3);
+    facts.nodes[1].device = Device::kSilent;
+    EXPECT_EQ(problems_of(facts), "qdevice_down/odd 2: 1 pvecm qdevice repair");
+}
+
+TEST(DeviceAdvice, QnetdOnANodeIsNotResumedAndGoesWithThatNode) {
+    Facts facts = with_ffsplit(2, true);
+    facts.device.qnetd_node = NodeId{2};
+    EXPECT_EQ(warnings_of(facts), "qdevice_paused/member 1: 1 pvecm qdevice remove");
+    facts = with_ffsplit(2);
+    facts.device.qnetd_node = NodeId{2};
+    EXPECT_EQ(outlook_without(facts, NodeId{1}).result, Outlook::Result::kSafe);
+    EXPECT_EQ(outlook_without(facts, NodeId{2}).result, Outlook::Result::kLosesQuorum);
 }
 
 }  // namespace

@@ -124,5 +124,13 @@ TEST(Remedies, LeavingIsNeverUnconditionalWhenAWrongFileCanBeTheCause) {
     EXPECT_TRUE(problem_of(Cause::kReadOnly, "unlisted").condition.starts_with("Only if"));
 }
 
+TEST(Remedies, SavedChangesAreOnlyListed) {
+    Facts facts = cluster_of(3);
+    facts.saved_on = {NodeId{3}};
+    EXPECT_EQ(problems_of(facts), "saved_changes/foreign 3: 1 pvecm conflict show");
+    facts.changes_undone = true;
+    EXPECT_EQ(problems_of(facts), "saved_changes 3: 1 pvecm conflict show");
+}
+
 }  // namespace
 }  // namespace health::health_test

@@ -5,6 +5,7 @@
 
 #include "pvecm/config_change.h"
 #include "tests/pvecm/fakes.h"
+#include "totemctl/health/device_probe.h"
 
 namespace pvecm_test::device_text {
 namespace {
@@ -75,13 +76,46 @@ struct DeviceText : testing::Test {
 TEST_F(DeviceText, EachViewSaysWhyTheDeviceIsPaused) {
     start(3, "");
     for (const std::vector<std::string>& words :
-         {{"status"}, {"explain"}, {"qdevice", "status"}, check(file_of(3, ""))}) {
+         {{"explain"}, {"qdevice", "status"}, check(file_of(3, ""))}) {
         EXPECT_TRUE(prints(words, kOdd)) << program.out;
     }
     EXPECT_TRUE(program.out.ends_with("The file has no problems.\n")) << program.out;
     EXPECT_TRUE(prints({"health"}, "problems=0 warnings=0")) << program.out;
     EXPECT_EQ(json_of({"status"})["device_paused"], true);
     EXPECT_NE(json_of(check(file_of(3, "")))["device_note"], "");
+}
+
+TEST_F(DeviceText, TheStatusHasOnlyTheAddressesOfMembers) {
+    start(3, "");
+    EXPECT_TRUE(prints({"status"}, "device is paused, because the cluster has an odd number"));
+    EXPECT_FALSE(prints({"status"}, "192.0.2.9")) << program.out;
+    start(2, kModel);
+    for (pvecm::Member& member : program.cluster.view.members) {
+        member.flags &= ~std::uint32_t{totemctl::kDeviceCastsVote};
+    }
+    EXPECT_TRUE(prints({"qdevice", "status"}, "run on 192.0.2.9: systemctl")) << program.out;
+    EXPECT_TRUE(prints({"status"}, "'pvecm explain' has the commands")) << program.out;
+    EXPECT_FALSE(prints({"status"}, "192.0.2.9")) << program.out;
+}
+
+TEST_F(DeviceText, QnetdOnANodeIsAReasonForThePause) {
+    start(2, "");
+    std::string text = file_of(2, "");
+    text.replace(text.find("192.0.2.9"), std::string_view("192.0.2.9").size(), "10.0.0.2");
+    EXPECT_TRUE(prints(check(text), "because qnetd's host is a node")) << program.out;
+}
+
+TEST(DeviceState, OnlyADaemonThatGivesNoAnswerIsDown) {
+    using health::Device;
+    using totemctl::health::device_by_status;
+    EXPECT_EQ(totemctl::health::device_of({}), Device::kDown);
+    EXPECT_EQ(totemctl::health::device_of({.flags = totemctl::kDeviceRegistered}), Device::kSilent);
+    EXPECT_EQ(device_by_status({{0, "Poll timer running:\tNo\nState:\t\t\tConnected\n"}}),
+              Device::kWaiting);
+    EXPECT_EQ(device_by_status({{0, "State:\t\t\tConnect failed\n"}}), Device::kNoVote);
+    EXPECT_EQ(device_by_status({{3, "Can't connect to QDevice socket"}}), Device::kDown);
+    EXPECT_EQ(device_by_status(std::nullopt), Device::kDown);
+    EXPECT_EQ(device_by_status({{127, ""}}), Device::kSilent);
 }
 
 TEST_F(DeviceText, ADeviceThatVotesIsNotCalledPaused) {
@@ -96,6 +130,7 @@ TEST_F(DeviceText, ADeviceThatVotesIsNotCalledPaused) {
 TEST_F(DeviceText, ARepairIsNamedOnlyWhereItResumesTheDevice) {
     start(2, "");
     EXPECT_TRUE(prints(check(file_of(2, "")), "'pvecm qdevice repair' resumes it.")) << program.out;
+    EXPECT_NE(program.out.find("'pvecm qdevice remove'"), std::string::npos) << program.out;
     EXPECT_TRUE(prints(check(file_of(2, "", "algorithm: lms\n")), "has no model.")) << program.out;
     // No cfsd runs here.
     EXPECT_TRUE(prints({"qdevice", "status"}, "has no model.")) << program.out;

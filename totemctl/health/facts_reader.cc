@@ -16,6 +16,7 @@
 #include "totem/host/history.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/read_file.h"
+#include "totemctl/health/device_probe.h"
 #include "totemctl/health/host_file.h"
 #include "totemctl/health/load.h"
 #include "totemctl/health/mount_probe.h"
@@ -53,14 +54,6 @@ std::int64_t key_number(const Keys& keys, const std::string& key) {
         ::health::insert(nodes, NodeId{number});
     }
     return nodes;
-}
-
-::health::Device device_of(const Member& member) {
-    if ((member.flags & kDeviceRegistered) == 0 || (member.flags & kDeviceAlive) == 0) {
-        return ::health::Device::kDown;
-    }
-    return (member.flags & kDeviceCastsVote) != 0 ? ::health::Device::kVotes
-                                                  : ::health::Device::kNoVote;
 }
 
 std::int64_t version_in(const std::string& text) {
@@ -462,6 +455,7 @@ class FactsReader {
         host.lacks_socket = !fs::is_socket(sources_->cfsd_socket, error);
         host.notify_errors = text_or_empty(kNotifyErrorsFile);
         check_own_addresses(*facts_);
+        probe_own_device(*facts_);
     }
 
     void read_settings() {

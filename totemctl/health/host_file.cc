@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "reconfig/change/device_upkeep.h"
+#include "totem/config/address.h"
 #include "totem/config/device.h"
 #include "totem/config/quorum_check.h"
 #include "totemctl/health/mount_probe.h"
@@ -38,6 +39,15 @@ bool has_own_nss_directory() {
            std::string::npos;
 }
 
+// Without a nodeid, it follows from the IPv4 address.
+totem::NodeId listed_id(const totem::config::NodeConfig& node) {
+    if (node.nodeid != 0 || node.addresses.empty()) {
+        return totem::NodeId{node.nodeid};
+    }
+    const auto address = totem::config::IpAddress::parse(node.addresses.front().text);
+    return address ? totem::NodeId{address->v4_value()} : totem::kNoNode;
+}
+
 }  // namespace
 
 std::string expected_votes_warning(const totem::config::ClusterConfig& file) {
@@ -60,6 +70,20 @@ void read_key_facts(const totem::config::ClusterConfig& file, ::health::ConfigFa
     config.key_change_unfinished = std::filesystem::exists(config.key_path + ".next", ignored);
 }
 
+const totem::config::NodeConfig* node_with_qnetd(const totem::config::ClusterConfig& file) {
+    using totem::config::IpAddress;
+    const std::string host = device_net_option(file, "host");
+    const auto numeric = IpAddress::parse(host);
+    const auto is_host = [&](const std::string& text) {
+        return !host.empty() && (text == host || (numeric && numeric == IpAddress::parse(text)));
+    };
+    const auto found = std::ranges::find_if(file.nodes, [&](const auto& node) {
+        return is_host(node.name) ||
+               std::ranges::any_of(node.addresses, is_host, &totem::config::RingAddress::text);
+    });
+    return found == file.nodes.end() ? nullptr : &*found;
+}
+
 ::health::DeviceFacts device_in(const totem::config::ClusterConfig& file) {
     namespace change = reconfig::change;
     change::Layout layout{.ffsplit = device_kind(file) == totem::config::DeviceKind::kFfsplit};
@@ -68,10 +92,12 @@ void read_key_facts(const totem::config::ClusterConfig& file, ::health::ConfigFa
         layout.nodes[totem::NodeId{node.pos + 1}] = {
             .votes = node.quorum_votes, .asleep = node.asleep, .own_votes = node.own_votes};
     }
+    const totem::config::NodeConfig* qnetd = node_with_qnetd(file);
     return {.paused = has_paused_device(file),
             .ffsplit = layout.ffsplit,
             .follows_rule = !file.nodes.empty() && !change::why_device_is_manual(layout),
-            .should_vote = change::device_should_vote(file.nodes.size(), has_paused_device(file))};
+            .should_vote = change::device_should_vote(file.nodes.size(), has_paused_device(file)),
+            .qnetd_node = qnetd != nullptr ? listed_id(*qnetd) : totem::kNoNode};
 }
 
 void read_device_facts(const totem::config::ClusterConfig& file, const Keys& keys,

@@ -15,6 +15,9 @@ namespace totemctl::health {
 // Needs the path of the file in `config`.
 void read_key_facts(const totem::config::ClusterConfig& file, ::health::ConfigFacts& config);
 
+// The node that has the name or an address of qnetd's host in this file; null if there is none.
+[[nodiscard]] const totem::config::NodeConfig* node_with_qnetd(
+    const totem::config::ClusterConfig& file);
 // What any file says of its quorum device. It leaves out the certificates.
 [[nodiscard]] ::health::DeviceFacts device_in(const totem::config::ClusterConfig& file);
 // Fills facts.device. The ring daemon's `keys` say whether the device is paused now. Needs the path

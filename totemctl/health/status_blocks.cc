@@ -49,13 +49,33 @@ std::string indented(const Lines& lines) {
     return text;
 }
 
+// Scripts take each address in the status for a member's, so it never names qnetd's host.
+Lines advice_without_qnetd(const Sentences& say, Finding finding) {
+    const auto names_qnetd = [](const ::health::Step& step) {
+        return !step.host.empty() || step.command.starts_with("pvecm qdevice setup ");
+    };
+    bool shortened = false;
+    for (std::vector<::health::Step>* choice : {&finding.remedy, &finding.otherwise}) {
+        if (std::ranges::any_of(*choice, names_qnetd)) {
+            choice->clear();
+            shortened = true;
+        }
+    }
+    Lines lines = say.what_to_do(finding);
+    if (shortened) {
+        lines.push_back('\'' + say.tool() + " explain' has the commands that concern qnetd.");
+    }
+    return lines;
+}
+
 std::string list_block(const Sentences& say, const std::string& title,
                        const std::vector<const Finding*>& findings) {
     std::string text = findings.empty() ? "" : heading(title);
     for (const Finding* finding : findings) {
         text += say.problem(*finding) + '\n';
         if (!finding->past) {
-            text += indented(say.readings(*finding)) + indented(say.what_to_do(*finding));
+            text +=
+                indented(say.readings(*finding)) + indented(advice_without_qnetd(say, *finding));
         }
     }
     return text;
@@ -112,8 +132,15 @@ std::string sleep_block(const Snapshot& snapshot) {
     return rows.empty() ? "" : heading("Sleeping nodes") + rows;
 }
 
+::health::DeviceFacts repairable_device(const Snapshot& snapshot) {
+    ::health::DeviceFacts device = snapshot.facts.device;
+    device.follows_rule = can_repair_device(snapshot.facts);
+    return device;
+}
+
+// Without qnetd's host, for the same reason.
 std::string paused_device_block(const Snapshot& snapshot) {
-    const std::string note = paused_device_note(snapshot);
+    const std::string note = paused_device_note(repairable_device(snapshot), "");
     return note.empty() ? "" : heading("Paused quorum device") + note + '\n';
 }
 
@@ -123,19 +150,22 @@ std::string paused_device_note(const ::health::DeviceFacts& device, const std::s
     if (!device.paused) {
         return {};
     }
-    const std::string start = "The quorum device at " + printable_path(host) + " is paused, ";
+    const std::string start =
+        "The quorum device" + (host.empty() ? "" : " at " + printable_path(host)) + " is paused, ";
     if (device.ffsplit && !device.should_vote) {
         return start + "because the cluster has an odd number of nodes.";
     }
+    if (device.follows_rule && device.qnetd_node != totem::kNoNode) {
+        return start + "because qnetd's host is a node of the cluster.";
+    }
     return start + (device.follows_rule ? "although it should vote with this number of nodes. "
-                                          "'pvecm qdevice repair' resumes it."
+                                          "'pvecm qdevice repair' resumes it. If qnetd is gone for "
+                                          "good, run 'pvecm qdevice remove'."
                                         : "because its section in corosync.conf has no model.");
 }
 
 std::string paused_device_note(const Snapshot& snapshot) {
-    ::health::DeviceFacts device = snapshot.facts.device;
-    device.follows_rule = can_repair_device(snapshot.facts);
-    return paused_device_note(device, snapshot.facts.votes.device_host);
+    return paused_device_note(repairable_device(snapshot), snapshot.facts.votes.device_host);
 }
 
 std::string heading(const std::string& title) {

@@ -14,7 +14,7 @@ namespace totemctl::health {
 // What to do because this node's files are not writable; empty if they are, or are not in use.
 [[nodiscard]] std::string files_advice(const Snapshot& snapshot);
 
-// That the quorum device at `host` is paused, and why. Empty if it is not.
+// That the quorum device at `host` is paused, and why. Empty if it is not. `host` may be empty.
 [[nodiscard]] std::string paused_device_note(const ::health::DeviceFacts& device,
                                              const std::string& host);
 [[nodiscard]] std::string paused_device_note(const Snapshot& snapshot);

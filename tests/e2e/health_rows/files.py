@@ -169,3 +169,4 @@ def the_minority_wrote(t):
     t.lab.wait_writable([1])
     t.lab.shell(1, "echo 1 >/etc/pve/file")
     t.lab.lab("heal")
+    return lambda: t.lab.succeed(3, "pvecm", "conflict", "restore", "-all", typed="yes\n")

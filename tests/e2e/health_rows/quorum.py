@@ -85,6 +85,12 @@ def qdevice_is_stopped(t):
     t.systemctl(2, "stop", "corosync-qdevice")
 
 
+@row({2: "qdevice_down", 1: "qdevice_no_vote/silent"}, count=2, spare=1)
+def qdevice_is_frozen(t):
+    add_device(t)
+    t.lab.shell(2, "kill -STOP $(cat /run/corosync-qdevice/corosync-qdevice.pid)")
+
+
 @row({2: "qdevice_certificates"}, count=2, spare=1)
 def the_certificates_are_deleted(t):
     add_device(t)
@@ -103,7 +109,7 @@ def the_device_of_a_pair_is_paused(t):
     for node in t.nodes:
         t.systemctl(node, "stop", "corosync-qdevice")
     for words in ("status",), ("qdevice", "status"), ("config", "check", CONF):
-        t.assertRegex(t.lab.pvecm(2, *words), "at 10.99.0.3 is paused, .*'pvecm qdevice repair' resumes it")
+        t.assertRegex(t.lab.pvecm(2, *words), "is paused, .*'pvecm qdevice repair' resumes it")
 
 
 @row({3: "qdevice_down/odd", 1: "qdevice_down/odd"}, spare=1)
