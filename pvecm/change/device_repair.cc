@@ -14,6 +14,8 @@
 #include "totem/config/device.h"
 #include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
+#include "totemctl/health/device_probe.h"
+#include "totemctl/health/host_file.h"
 
 namespace pvecm {
 
@@ -31,6 +33,29 @@ bool all_get_device_vote(Context& context) {
 std::string new_setup_command(const totem::config::ClusterConfig& config) {
     return "pvecm qdevice setup " + totem::shell_word(device_net_option(config, "host")) +
            " -force";
+}
+
+bool resumes_device(const reconfig::change::Request& request) {
+    return !request.written && request.to.device_votes != 0;
+}
+
+// Whether a member's corosync-qdevice waits for qnetd's decision, or cannot be told from one that
+// does.
+bool device_may_wait(const View& view) {
+    return std::ranges::any_of(view.members, [&view](const Member& member) {
+        return totemctl::health::device_of(member) == health::Device::kSilent &&
+               (member.id != view.self ||
+                totemctl::health::ask_silent_device() == health::Device::kWaiting);
+    });
+}
+
+// Its label; empty if the file does not show that a node is qnetd's host.
+std::string listed_qnetd_node(const ClusterNodes& cluster) {
+    const auto* listed = totemctl::health::node_with_qnetd(cluster.config);
+    const auto node = std::ranges::find_if(cluster.nodes, [listed](const auto& one) {
+        return listed != nullptr && one.pos == listed->pos;
+    });
+    return node == cluster.nodes.end() ? "" : label_of(*node);
 }
 
 // One run. A step that fails on one member does not keep the others from theirs, since each member
@@ -65,8 +90,15 @@ class DeviceRepair {
         }
         const auto request = plan_device_repair(file, draft->config().totem.config_version);
         all_online_ = cluster->offline.empty();
-        reach_members(*cluster);
+        reach_members(*cluster, resumes_device(request));
         share_certificates(draft->config());
+        if (!qnetd_node_.empty()) {
+            return failures_ + "The QDevice stays paused, because qnetd's host is the node " +
+                   qnetd_node_ +
+                   ". Its vote would be lost with that node.\nTo move it to a machine outside the "
+                   "cluster, run: pvecm qdevice setup ADDRESS -force\nTo do without it, run: pvecm "
+                   "qdevice remove";
+        }
         if (request.to.device_votes != 0) {
             check_packages();
         }
@@ -111,14 +143,24 @@ class DeviceRepair {
         return session ? &sessions_.emplace_back(std::move(*session)) : nullptr;
     }
 
-    void reach_members(const ClusterNodes& cluster) {
+    void reach_members(const ClusterNodes& cluster, bool resumes) {
         const auto view = context_.cluster.look();
+        const Message inspection{
+            {"data", resumes ? device_net_option(cluster.config, "host") : ""}};
+        // A member that is off, or has an older release, does not say that it is qnetd's host.
+        if (resumes) {
+            qnetd_node_ = listed_qnetd_node(cluster);
+        }
         for (const totem::config::ResolvedNode& node : cluster.nodes) {
             const bool offline = std::ranges::count(cluster.offline, node.id) != 0;
             RemoteHost* session = offline ? nullptr : log_in(cluster, node);
-            const auto state = session != nullptr ? call(*session, "inspect") : std::nullopt;
+            const auto state =
+                session != nullptr ? call(*session, "inspect", inspection) : std::nullopt;
             if (!state) {
                 continue;
+            }
+            if (state->has("qnetd")) {
+                qnetd_node_ = label_of(node);
             }
             const bool has_vote = view && std::ranges::any_of(view->members, [&](const auto& one) {
                                       return one.id == node.id && gets_device_vote(one);
@@ -171,7 +213,7 @@ class DeviceRepair {
 
     Error change_file(StagedChange& change, ConfigChange& draft,
                       const reconfig::change::Request& request) {
-        const bool resumes = !request.written && request.to.device_votes != 0;
+        const bool resumes = resumes_device(request);
         // A device that is expected but does not vote would keep `pvecm expected` from helping.
         if (resumes && !failures_.empty()) {
             return "The QDevice stays paused.";
@@ -191,7 +233,11 @@ class DeviceRepair {
         if (!error && !request.written) {
             step(resumes ? "resuming the QDevice" : "pausing the QDevice");
         }
-        return error ? error : change.run();
+        error = error ? error : change.run();
+        if (!error && resumes) {
+            step("After a join through Proxmox's web interface, run: pvecm qdevice repair");
+        }
+        return error;
     }
 
     // The file that this node has installed decides, as it would at a boot.
@@ -236,7 +282,8 @@ class DeviceRepair {
     static Error why_qnetd_cannot_vote(const totem::config::ClusterConfig& config) {
         const QnetdAddress qnetd = qnetd_at(device_net_option(config, "host"), config);
         if (const Error why = check_qnetd_answers(qnetd)) {
-            return "cannot reach qnetd on " + totem::printable_text(qnetd.host) + ": " + *why;
+            return "cannot reach qnetd on " + totem::printable_text(qnetd.host) + ": " + *why +
+                   "\nIf qnetd is gone for good, run: pvecm qdevice remove";
         }
         // A database that was made by hand may name its authority otherwise.
         const auto authority = uses_tls(config) ? device_authority() : std::nullopt;
@@ -256,7 +303,8 @@ class DeviceRepair {
     std::deque<RemoteHost> sessions_;
     std::vector<Reached> members_;
     bool all_online_ = true;
-    std::string failures_;  // lines
+    std::string qnetd_node_;  // that is qnetd's host, if the device would resume
+    std::string failures_;    // lines
 };
 
 }  // namespace
@@ -285,6 +333,18 @@ void fit_device_to_nodes(Context& context, std::ostream& steps,
     }
 }
 
+std::optional<std::size_t> nodes_of_resumed_device(Context& context) {
+    const auto draft = ConfigChange::begin(context);
+    if (!draft || totemctl::health::node_with_qnetd(draft->config()) != nullptr) {
+        return std::nullopt;
+    }
+    const auto file = layout_of(context, draft->text());
+    const bool resumes =
+        !why_device_is_manual(file) &&
+        resumes_device(plan_device_repair(file, draft->config().totem.config_version));
+    return resumes ? std::optional{file.nodes.size()} : std::nullopt;
+}
+
 bool start_device_with(Context& context, const Message& files) {
     const auto config = installed_config(context);
     if (!config || device_kind(*config) != totem::config::DeviceKind::kFfsplit ||
@@ -306,6 +366,12 @@ std::optional<std::string> await_device_votes(Context& context, const std::strin
     if (totem::process::wait_until([&] { return all_get_device_vote(context); },
                                    std::chrono::seconds{30})) {
         return std::nullopt;
+    }
+    if (const auto view = context.cluster.look(); view && device_may_wait(*view)) {
+        return "The QDevice does not vote for every node. Where 'corosync-qdevice-tool -sv' says "
+               "Connected, it waits for qnetd's decision. Is a node that was removed still "
+               "switched on? Then switch it off, and restart nothing before: it could get the "
+               "vote, and both sides would write";
     }
     return "The QDevice is configured, but does not vote for every node. Check that TCP port " +
            totem::printable_text(port) + " is open; corosync-qdevice-tool -s has details";

@@ -27,6 +27,9 @@ struct FreshJoin {
 void fit_device_to_nodes(Context& context, std::ostream& steps,
                          const std::optional<FreshJoin>& join = {});
 
+// The node count of the cluster's file, if a repair would try to resume its device.
+[[nodiscard]] std::optional<std::size_t> nodes_of_resumed_device(Context& context);
+
 // For a joining node, once it is in the cluster's ring. If the device votes, the node takes the
 // certificates in `files`, from read_device_store(), and starts its daemon. So it has quorum even
 // if another node fails now. Returns whether it did; the repair that ends the join says why not.

@@ -1,6 +1,7 @@
 // Also answers the quorum device's requests on a node (node_sessions.h).
 #include "pvecm/change/qdevice_tools.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -108,8 +109,24 @@ Reply device_state() {
     return has_device_store() ? Message{{"store", "1"}} : Message{};
 }
 
-Reply inspect_device() {
+// By any of its addresses, also one that corosync.conf does not have.
+bool is_this_machine(Host& host, const std::string& name) {
+    const auto numeric = totem::config::IpAddress::parse(name);
+    const auto interfaces = host.facts_for({}).interfaces;
+    return std::ranges::any_of(
+        numeric ? std::vector{*numeric} : host.look_up(name), [&](const auto& address) {
+            return address.is_loopback() ||
+                   std::ranges::count(interfaces, address,
+                                      &totem::config::HostInterface::address) != 0;
+        });
+}
+
+// `qnetd` may be empty.
+Reply inspect_device(Host& host, const std::string& qnetd) {
     Message state;
+    if (!qnetd.empty() && is_this_machine(host, qnetd)) {
+        state.set("qnetd", "1");
+    }
     if (has_device_package()) {
         state.set("package", "1");
     }
@@ -191,7 +208,7 @@ Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*c
         return device_state();
     }
     if (step == "inspect") {
-        return inspect_device();
+        return inspect_device(context.host, data);
     }
     if (step == "read-store") {
         return read_device_store();

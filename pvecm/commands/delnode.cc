@@ -62,6 +62,24 @@ bool agrees_beside_device(Context& context, const Values& values,
                                     "switched off, or has it run 'pvecm leave'?"});
 }
 
+// A node is often removed only to be installed again. Scripts expect no question here either.
+bool keeps_device_paused(Context& context, const Values& values) {
+    if (values.flag("yes") || context.caller.kind != dialog::Caller::Kind::kTerminal) {
+        return false;
+    }
+    const auto nodes = nodes_of_resumed_device(context);
+    if (!nodes) {
+        return false;
+    }
+    const std::string question =
+        "The QDevice is paused. With its vote, the " + std::to_string(*nodes) +
+        " nodes that remain survive one more failure.\n"
+        "Answer no if a node is about to join through Proxmox's web interface. That node would "
+        "lack the vote until you run 'pvecm qdevice repair', and could lose quorum when another "
+        "node stops.\nResume the QDevice?";
+    return !dialog::agrees(context, {question});
+}
+
 Error delete_node(Context& context, const Values& values) {
     const auto view = view_of_cluster(context);
     const auto file = view ? read_shared_config(context) : totem::Unexpected{view.error()};
@@ -94,7 +112,11 @@ Error delete_node(Context& context, const Values& values) {
     if (Error error = remove_node(context, {name, is_off, purge, given})) {
         return error;
     }
-    fit_device_to_nodes(context, context.out);
+    if (keeps_device_paused(context, values)) {
+        context.out << "The QDevice stays paused. To resume it, run: pvecm qdevice repair\n";
+    } else {
+        fit_device_to_nodes(context, context.out);
+    }
     return std::nullopt;
 }
 

@@ -221,6 +221,32 @@ class DeviceSettings(ThirdVoteTest):
             self.assertIn("still reaches qnetd", out)
             self.assertEqual("node2" in self.file(), listed, out)
 
+    def test_on_a_terminal_delnode_asks_before_it_resumes(self):
+        self.begin()
+        self.add(3, 1)
+        self.assertNotIn(self.lab.address(self.arbiter), self.pvecm(1, "status"))
+        # The node's directory stays, so the command can be repeated.
+        for answer, says, check in (("no", "stays paused", self.assert_device_is_paused),
+                                    ("yes", "web interface, run: pvecm qdevice repair", self.assert_device_votes)):
+            status, out, _ = self.lab.attempt(1, "sh", "-c", ON_A_TERMINAL % "pvecm delnode node3 -purge 0",
+                                              typed=answer + "\n", timeout=300)
+            self.assertEqual(status, 0, out)
+            self.assertRegex(out, "(?s)Answer no if a node is about to join.*Resume the QDevice.*" + says)
+            check([1, 2])
+
+    def test_it_stays_paused_while_qnetd_runs_on_a_node(self):
+        self.begin(spare=0)
+        self.allow_ssh_to_qnetd()
+        self.add(self.arbiter, 1)
+        self.assertIn("stays paused, because qnetd's host is the node node3", self.delnode(2, 1))
+        self.assert_device_is_paused([1, 3])
+        self.assertRegex(self.explained(1), "qnetd's host is the node node3.*pvecm qdevice remove")
+        # By an address that the node list lacks.
+        self.lab.shell(3, "ip address add 10.99.0.33/24 dev eth0")
+        self.apply(("host: 10.99.0.3", "host: 10.99.0.33"))
+        self.assert_refused_unchanged(1, "qdevice", "repair", naming="qnetd's host is the node node3")
+        self.assertIn("qnetd's host is the node node3", self.explained(3))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -121,6 +121,27 @@ class Replacement(DeviceTest):
         self.assert_stays_without_quorum([1])
         check_writes()
 
+    @long_only
+    def test_a_survivor_that_waits_for_qnetd_is_warned_of_the_old_machine(self):
+        self.begin()
+        self.lose(1, [2])
+        self.delnode(1, 2)
+        self.add(3, 2)
+        self.pvecm(2, "rotate-key")
+        self.boot(1)
+        self.wait_clients_of_qnetd([1, 2, 3])
+        self.power_off(3)
+        wait_for("the advice", lambda: "waits for qnetd's decision" in self.explained(2), 120)
+        said = self.explained(2)
+        self.assertRegex(said, "removed still switched on.*do not restart")
+        self.assertNotRegex(said, "stopped or frozen|systemctl restart corosync-qdevice|pvecm qdevice remove")
+        self.boot(3)
+        self.wait_ring([2, 3])
+        self.assertIn("removed still switched on", self.refused(2, "qdevice", "repair"))
+        self.assertNotIn("qdevice_down", self.problems(2))
+        self.power_off(1)
+        self.assert_device_votes([2, 3])
+
 
 @long_only
 class GrowAndShrink(DeviceTest):
@@ -157,7 +178,7 @@ class GrowAndShrink(DeviceTest):
         check_writes = self.run_ha(2)
         self.power_off(self.arbiter)
         self.lose(1, [2, 3])
-        self.assertIn("pvecm qdevice repair", self.delnode(1, 2))
+        self.assertRegex(self.delnode(1, 2), "(?s)gone for good, run: pvecm qdevice remove.*pvecm qdevice repair")
         self.wait_votes([2, 3], 2, 2)
         self.refused(3, "qdevice", "repair")
         changes.start_arbiter(self.lab, self.arbiter)

@@ -55,6 +55,8 @@ TABLE = {
     "device and quorum": [Row("delnode node2 -purge", "still reaches qnetd", "commands/delnode.cc")],
     # This question is only about the directory, and the node is removed anyway.
     "directory": [Row("delnode node2", "Also delete /etc/pve/nodes/node2", "commands/delnode.cc", status=0)],
+    # So is this one only about the device.
+    "paused device": [Row("delnode node3 -purge", "Resume the QDevice?", "commands/delnode.cc", status=0)],
 }
 ROWS = [row for rows in TABLE.values() for row in rows]
 
@@ -174,6 +176,12 @@ class Unconfirmed(machines.MachinesTest):
         lab.shell(1, "totemctl quorum -v 3")
         lab.wait_members([1], 60)
         self.play("device and quorum")
+
+    @harness.long_only
+    def test_three_nodes_with_a_paused_device(self):
+        lab = self.pair(DEVICE.replace("    model: net\n", ""))
+        lab.pvecm(1, "addnode", "node3", "-link0", "10.99.0.9", "-force")
+        self.play("paused device", "list /etc/pve/nodes/node2; grep -c model " + CONF)
 
 
 if __name__ == "__main__":
