@@ -171,6 +171,24 @@ class ConfigDb(machines.MachinesTest):
         self.assertEqual(self.names(), [])
 
     @harness.long_only
+    def test_a_deletion_while_cfsd_runs_is_reported_and_has_no_effect(self):
+        self.lab = lab = self.machines(1)
+        lab.form()
+        self.wait_in_backup("corosync.conf")
+        self.assertNotIn("config.db", lab.attempt(1, "pvecm", "explain")[1])
+        order = "was deleted while cfsd ran.*first stop cfsd, then delete config.db"
+        lab.run(1, "rm", CONFIG_DB)
+        self.wait_health("config_db_replaced")
+        self.assertRegex(" ".join(lab.attempt(1, "pvecm", "explain")[1].split()), order)
+        lab.run(1, "rm", "-f", CONFIG_DB)
+        self.restart()
+        self.assertEqual(self.names(), ["corosync.conf"])
+        self.assertRegex(lab.run(1, "cat", "/var/log/corosync/cfsd.log"), order)
+        self.restart("rm " + CONFIG_DB + "; : >/var/log/corosync/cfsd.log")
+        self.wait_in_backup("corosync.conf")
+        self.assertNotRegex(lab.run(1, "cat", "/var/log/corosync/cfsd.log"), order)
+
+    @harness.long_only
     def test_a_full_disk_and_a_replaced_file_are_reported(self):
         self.lab = lab = self.machines(1)
         lab.shell(1, "mkdir -p {0}; mount -t tmpfs -o size=32m tmpfs {0}".format(STATE))

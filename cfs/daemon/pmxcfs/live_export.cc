@@ -46,7 +46,8 @@ LiveExport::LiveExport(CommandLine line, const TreeView& tree, Alerts& alerts, L
       alerts_(&alerts),
       log_(std::move(log)),
       first_version_(tree.version()),
-      started_empty_(is_untouched(tree) && files_.has_config_db()) {}
+      started_empty_(is_untouched(tree) && files_.has_config_db()),
+      in_place_(files_.has_config_db()) {}
 
 void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
     const bool intact = files_.stamp() == stamp_;
@@ -54,6 +55,9 @@ void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
     if (!due || (fingerprint_.empty() && !files_.wants_export()) ||
         (started_empty_ && is_untouched(tree) && files_.has_config_db())) {
         return;
+    }
+    if (!intact) {
+        warn_of_deletion(now);
     }
     // First, because a large export may outlast the stop.
     Problem problem = last && intact ? files_.record_stop(tree) : std::nullopt;
@@ -123,6 +127,7 @@ LiveExport::Problem LiveExport::refresh(totem::Instant now, const TreeView& tree
         return failure->text;
     }
     started_empty_ = false;
+    in_place_ = true;
     const std::string stamp = files_.stamp();
     problem = files_.write_record({"exported", record->exported, stamp, {}});
     stamp_ = problem ? "" : stamp;
@@ -138,6 +143,19 @@ bool LiveExport::export_is_newer() const {
     }
     const auto read = read_pmxcfs_database(files_.config_db());
     return !read || read->state.tree().version() > first_version_;
+}
+
+// pmxcfs would start empty the next time, and administrators count on that.
+void LiveExport::warn_of_deletion(totem::Instant now) {
+    if (files_.has_config_db() || !std::exchange(in_place_, false)) {
+        return;
+    }
+    log_(
+        Severity::kWarning,
+        "config.db was deleted while cfsd ran, which has no effect on /etc/pve. To start this node "
+        "without its files, first stop cfsd, then delete config.db, and then start cfsd");
+    alerts_->raise({.cause = Alerts::Cause::kConfigDbReplaced, .variant = "deleted"},
+                   now + std::chrono::hours(1));
 }
 
 // A node that has fetched its files again, or has joined another cluster, has lost nothing.
@@ -162,6 +180,7 @@ LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles:
     }
     Problem problem = files_.move_away(files_.config_db(), saved);
     claimed_ = false;
+    in_place_ = files_.has_config_db();
     if (problem || saved.empty()) {
         return problem;
     }

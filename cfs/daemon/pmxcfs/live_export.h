@@ -37,6 +37,7 @@ class LiveExport {
                                         const TreeView& tree);
     [[nodiscard]] totem::Instant charge_budget(totem::Instant now);
     [[nodiscard]] bool export_is_newer() const;
+    void warn_of_deletion(totem::Instant now);
     void warn_of_lost_files(totem::Instant now, const std::string& saved, const TreeView& tree);
     void report(const Problem& problem);
 
@@ -46,6 +47,7 @@ class LiveExport {
     Log log_;
     std::uint64_t first_version_;  // of the tree at the start
     bool started_empty_;           // and config.db may be the only copy of the files
+    bool in_place_;                // config.db was there, and cfsd has not moved it away since
     std::string stamp_;  // of the last export, like the next two; empty: there has been none
     std::string fingerprint_;
     Digest compared_;  // the last tree that was found to need no export
