@@ -212,6 +212,10 @@ void Recorder::on_membership(const Notice& notice, const Observation& seen) {
         const Event& event = entry.second.event;
         const auto* stale = event.as<StaleConfig>();
         const auto* twin = event.as<DuplicateId>();
+        // Two machines with one id join again and again, and are reported only once a minute.
+        if (twin != nullptr && twin->sign == TwinSign::kFrames && twin->address.empty()) {
+            return false;
+        }
         // A node that still lists this one elsewhere says so again.
         const bool elsewhere = twin != nullptr && twin->sign == TwinSign::kListedElsewhere;
         return contains(change.joined, event.peer()) || (elsewhere && !change.joined.empty()) ||

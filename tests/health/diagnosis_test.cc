@@ -412,6 +412,14 @@ TEST_F(RecorderTest, RecordsOnlySlowWritesAndALastingConditionOnce) {
     EXPECT_EQ(recorder.present({}).size(), 1U);
 }
 
+TEST_F(RecorderTest, TwoMachinesWithOneIdOutlastTheirJoins) {
+    recorder.on_condition(DuplicateId{.peer = kTwo});
+    recorder.on_condition(DuplicateId{.peer = kThree, .address = "10.0.0.4"});
+    form({kOne, kTwo, kThree}, {});
+    EXPECT_EQ(std::ranges::count_if(recorder.present({}), &Event::is<DuplicateId>), 1);
+    EXPECT_EQ(recorder.present({}).back().peer(), kTwo);
+}
+
 struct ExchangeTest : testing::Test {
     void form(const Nodes& joined) {
         totem::Configuration change;
