@@ -132,7 +132,7 @@ Database examine_database(const TakeoverFiles& files, const CommandLine& line, T
     }
     const TreeView& tree = loaded->state.tree();
     const bool fresh = is_untouched(tree) && loaded->promise.epoch == 0;
-    const bool stopped = files.recorded_stop() == fingerprint_of(tree) ||
+    const bool stopped = files.recorded_stop() == stored_fingerprint_of(tree) ||
                          files.after_unfinished_stop() == AfterStop::kWritten;
     result.was_member = tree.child(kRootInode, "corosync.conf") != nullptr;
     return fresh || stopped ? Database::kYields : Database::kStays;

@@ -60,25 +60,36 @@ std::string identity_of(const std::string& path) {
     return text.str();
 }
 
-}  // namespace
-
-bool is_untouched(const TreeView& tree) {
-    return tree.summary().inodes == 1 && tree.version() <= 1;
+// HA's manager replaces its queue of commands in each round, also while that is empty.
+bool is_empty_ha_queue(std::string_view path, const Entry& file) {
+    return file.content.size() == 0 &&
+           (path == "/ha/crm_commands" || path.starts_with("/ha/crm_commands.tmp."));
 }
 
-std::string fingerprint_of(const TreeView& tree) {
+std::string fingerprint_text(const TreeView& tree, bool with_empty_queue) {
     Digest sum;
     tree.visit_entries(kRootInode, [&](const EntryRef& entry) {
         const std::string path = tree.path_of(entry->inode);
         if (entry->is_directory() && !names_a_lock(path)) {
             sum += Hasher().text(path).number(type_code(*entry)).finish();
-        } else if (!entry->is_directory() && !is_ha_status(path)) {
+        } else if (!entry->is_directory() && !is_ha_status(path) &&
+                   (with_empty_queue || !is_empty_ha_queue(path, *entry))) {
             sum += entry->digest;
         }
         return true;
     });
     return hex_of(sum);
 }
+
+}  // namespace
+
+bool is_untouched(const TreeView& tree) {
+    return tree.summary().inodes == 1 && tree.version() <= 1;
+}
+
+std::string fingerprint_of(const TreeView& tree) { return fingerprint_text(tree, false); }
+
+std::string stored_fingerprint_of(const TreeView& tree) { return fingerprint_text(tree, true); }
 
 AfterStop compare_stop_notes(std::string_view noted, std::string_view present) {
     const std::string_view record = present.substr(0, present.find('\n') + 1);
@@ -219,7 +230,7 @@ TakeoverFiles::Problem TakeoverFiles::write_record(const TakeoverRecord& record)
 TakeoverFiles::Problem TakeoverFiles::remove_record() const { return unlink_durably(record_); }
 
 TakeoverFiles::Problem TakeoverFiles::record_stop(const TreeView& tree) const {
-    errno = totem::host::replace_durably(stop_, fingerprint_of(tree), {.mode = 0600});
+    errno = totem::host::replace_durably(stop_, stored_fingerprint_of(tree), {.mode = 0600});
     return unless(errno == 0, stop_, "cannot be written");
 }
 

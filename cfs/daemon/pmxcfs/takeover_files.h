@@ -24,8 +24,11 @@ struct TakeoverRecord {
 
 // Nothing was ever written to it.
 [[nodiscard]] bool is_untouched(const TreeView& tree);
-// Changes with the tree, except with locks, HA's status files and the times of directories.
+// Changes with the tree, except with the times of directories and with what idle HA services write:
+// locks, status files and an empty ha/crm_commands.
 [[nodiscard]] std::string fingerprint_of(const TreeView& tree);
+// The one that a stop records, and that other releases read. It counts an empty ha/crm_commands.
+[[nodiscard]] std::string stored_fingerprint_of(const TreeView& tree);
 
 // What was done to config.db after a stop that could not update it.
 enum class AfterStop : std::uint8_t {
@@ -73,7 +76,7 @@ class TakeoverFiles {
     // cfsd stops with this tree, and leaves its own export. That is a file of its own, so that the
     // next start can remove it on a full disk.
     [[nodiscard]] Problem record_stop(const TreeView& tree) const;
-    // The fingerprint of that tree; empty if no stop is recorded.
+    // The stored fingerprint of that tree; empty if no stop is recorded.
     [[nodiscard]] std::string recorded_stop() const;
     // cfsd stops without having updated config.db, perhaps because the disk stalls. So this goes
     // to /run: how config.db and the record look now.

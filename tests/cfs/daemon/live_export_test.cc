@@ -50,6 +50,43 @@ TEST_F(TakingOver, LocksAndStatusFilesCauseNoRefreshAndOthersOneWithinAMinute) {
     });
 }
 
+TEST_F(TakingOver, OnlyCommandsInTheQueueOfHaCauseARefresh) {
+    serve([&](testing::Replica& replica) {
+        replica.mkdirs("ha");
+        replica.put("ha/crm_commands", "");
+        LiveExport live = live_export(replica.state.tree());
+        Instant now{};
+        const auto refreshes = [&](const std::string& name, const std::string& text) {
+            const std::string before = TakeoverFiles(line()).stamp();
+            replica.unlink(name);
+            replica.put(name, text);
+            live.poll(now += std::chrono::minutes(1), replica.state.tree(), false);
+            return TakeoverFiles(line()).stamp() != before;
+        };
+        live.poll(now, replica.state.tree(), false);
+        EXPECT_FALSE(refreshes("ha/crm_commands", ""));
+        EXPECT_FALSE(refreshes("ha/crm_commands.tmp.7", ""));
+        EXPECT_TRUE(refreshes("ha/crm_commands", "migrate vm:100 b\n"));
+        EXPECT_TRUE(refreshes("ha/crm_commands", "")) << "a restore must not repeat the command";
+        EXPECT_TRUE(refreshes("ha/crm_commands.old", ""));
+    });
+}
+
+// Release 0.11.0 writes and expects this record, so a deletion works across an upgrade and back.
+TEST_F(TakingOver, TheRecordOfAStopCountsTheEmptyQueueOfHa) {
+    serve([&](testing::Replica& replica) {
+        replica.mkdirs("ha");
+        const TreeView without = replica.state.snapshot();
+        replica.put("ha/crm_commands", "");
+        const TreeView& tree = replica.state.tree();
+        live_export(tree).poll({}, tree, true);
+        EXPECT_EQ(fingerprint_of(tree), fingerprint_of(without));
+        EXPECT_NE(TakeoverFiles(line()).recorded_stop(), stored_fingerprint_of(without));
+    });
+    fs::remove(path("config.db"));
+    EXPECT_EQ(serve().size(), 1U);
+}
+
 TEST_F(TakingOver, ExportsCostTheDiskAtMost100MBAnHour) {
     serve([&](testing::Replica& replica) {
         for (int i = 0; i < 7; ++i) {
