@@ -22,18 +22,6 @@ std::string counter(std::string_view name, std::uint64_t value) {
     return json_quoted(std::string(name)) + ": " + std::to_string(value);
 }
 
-const char* name_of(GuestType type) {
-    switch (type) {
-        case GuestType::kQemu:
-            return "qemu";
-        case GuestType::kLxc:
-            return "lxc";
-        case GuestType::kOpenvz:
-            break;
-    }
-    return "openvz";
-}
-
 Json numbers(const std::vector<NodeId>& nodes) {
     Json list = Json::array();
     for (const NodeId node : nodes) {
@@ -96,27 +84,6 @@ std::string members_text(const std::string& node, const ClusterInfo& cluster) {
         between = ",\n";
     }
     return text + "\n  }\n}\n";
-}
-
-std::string guests_text(const TreeView& view, const PathVersions& versions) {
-    std::string text = "{\n" + counter("version", versions.guests());
-    const std::vector<Guest> guests = view.guests();
-    if (guests.empty()) {
-        return text + "\n}\n";
-    }
-    text += ",\n\"ids\": {\n";
-    const char* between = "\"";
-    for (const Guest& guest : guests) {
-        // A node's name has only letters, digits and hyphens, so nothing needs escaping.
-        text.append(between).append(std::to_string(guest.id));
-        text.append("\": { \"node\": \"").append(guest.node);
-        text.append("\", \"type\": \"").append(name_of(guest.type));
-        text.append("\", \"version\": ").append(std::to_string(versions.guest(guest.id)));
-        text.append(" }");
-        between = ",\n\"";
-    }
-    text += "}\n\n}\n";
-    return text;
 }
 
 std::string status_text(const Status& status, const TreeView& view,

@@ -17,7 +17,6 @@ namespace cfs {
 [[nodiscard]] std::string version_text(std::uint64_t started, const ClusterInfo& cluster,
                                        const PathVersions& versions);
 [[nodiscard]] std::string members_text(const std::string& node, const ClusterInfo& cluster);
-[[nodiscard]] std::string guests_text(const TreeView& view, const PathVersions& versions);
 // `time` has the words for an instant.
 [[nodiscard]] std::string status_text(const Status& status, const TreeView& view,
                                       const std::function<std::string(Instant)>& time,

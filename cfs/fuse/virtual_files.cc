@@ -16,6 +16,9 @@ namespace cfs {
 void VirtualFiles::publish(ViewRef view, const std::vector<Changed>& changed) {
     const std::lock_guard lock(mutex_);
     versions_.on_published(*view_, *view, changed);
+    if (guest_lines_ && !keeps_guest_lines(*view_, *view, changed)) {
+        guest_lines_.reset();
+    }
     std::swap(view_, view);  // the old tree is freed after the lock is released
 }
 
@@ -27,9 +30,14 @@ std::shared_ptr<const std::string> VirtualFiles::guest_list() {
     }
     const ViewRef view = view_;
     const PathVersions versions = versions_;
+    std::shared_ptr<const GuestLines> lines = guest_lines_;
     lock.unlock();
-    auto text = std::make_shared<const std::string>(guests_text(*view, versions));
+    lines = lines ? lines : std::make_shared<const GuestLines>(guest_lines(*view));
+    auto text = std::make_shared<const std::string>(guests_text(*lines, versions));
     lock.lock();
+    if (view == view_) {
+        guest_lines_ = lines;
+    }
     guest_list_ = text;
     guest_list_version_ = versions.guests();
     lock.unlock();  // before the old tree is freed

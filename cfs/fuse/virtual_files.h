@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cfs/fuse/attribute_requests.h"
+#include "cfs/fuse/guest_list.h"
 #include "cfs/fuse/handle_budget.h"
 #include "cfs/fuse/path_versions.h"
 #include "cfs/fuse/request_context.h"
@@ -68,6 +69,7 @@ class VirtualFiles {
     std::mutex mutex_;
     ViewRef view_;  // that the versions belong to
     PathVersions versions_;
+    std::shared_ptr<const GuestLines> guest_lines_;  // of view_; null: not known
     std::shared_ptr<const std::string> guest_list_;  // .vmlist at this version of the guests:
     std::uint64_t guest_list_version_ = 0;
 };

@@ -1,12 +1,15 @@
 // The texts of the virtual files, byte for byte (cfs.md section 5), and the counters in them.
 #include "cfs/fuse/view_text.h"
 
+#include <functional>
 #include <nlohmann/json.hpp>
+#include <random>
 #include <string>
 
 #include <gtest/gtest.h>
 
 #include "cfs/fuse/directory_requests.h"
+#include "cfs/fuse/guest_list.h"
 #include "tests/cfs/replica.h"
 
 namespace cfs {
@@ -17,14 +20,17 @@ using testing::Replica;
 class Versions : public ::testing::Test {
   protected:
     // After something was done to `tree`.
-    void publish() {
+    // Returns whether the lines of the guests may be kept.
+    bool publish() {
         TreeView next = tree.state.snapshot();
         std::vector<Changed> changed;
         for (const TreeChange& one : tree.state.take_batch().changes) {
             changed.push_back({one.inode, {}, {}, {}, {}});
         }
         versions.on_published(before, next, changed);
+        const bool keeps = keeps_guest_lines(before, next, changed);
         before = std::move(next);
+        return keeps;
     }
     std::uint64_t count(std::string_view path) const {
         for (std::size_t i = 0; i < PathVersions::kWatched.size(); ++i) {
@@ -69,10 +75,10 @@ TEST_F(Versions, CountGuests) {
     tree.mkdirs("nodes/n1/qemu-server");
     tree.mkdirs("nodes/n2/qemu-server");
     publish();
-    EXPECT_EQ(guests_text(before, versions), "{\n\"version\": 1\n}\n");
+    EXPECT_EQ(guests_text(guest_lines(before), versions), "{\n\"version\": 1\n}\n");
     tree.put("nodes/n1/qemu-server/100.conf", "x");
     publish();
-    EXPECT_EQ(guests_text(before, versions),
+    EXPECT_EQ(guests_text(guest_lines(before), versions),
               "{\n\"version\": 2,\n\"ids\": {\n"
               "\"100\": { \"node\": \"n1\", \"type\": \"qemu\", \"version\": 2 }}\n\n}\n");
     tree.put("nodes/n1/qemu-server/notes.txt", "x");
@@ -80,7 +86,8 @@ TEST_F(Versions, CountGuests) {
     EXPECT_EQ(versions.guests(), 2U);
     tree.rename("nodes/n1/qemu-server/100.conf", "nodes/n2/qemu-server/100.conf");
     publish();
-    EXPECT_NE(guests_text(before, versions).find("\"node\": \"n2\""), std::string::npos);
+    EXPECT_NE(guests_text(guest_lines(before), versions).find("\"node\": \"n2\""),
+              std::string::npos);
     const std::uint64_t moved = versions.guest(100);
     EXPECT_GT(moved, 2U);
     tree.write("nodes/n2/qemu-server/100.conf", "y");
@@ -89,6 +96,49 @@ TEST_F(Versions, CountGuests) {
     tree.unlink("nodes/n2/qemu-server/100.conf");
     publish();
     EXPECT_EQ(versions.guest(100), 1U);
+}
+
+TEST_F(Versions, AnEditKeepsTheLinesOfTheGuests) {
+    tree.mkdirs("nodes/n1/lxc");
+    tree.put("nodes/n1/lxc/100.conf", "old");
+    EXPECT_FALSE(publish());
+    tree.write("nodes/n1/lxc/100.conf", "new");
+    tree.mkdirs("priv/lock/a");
+    EXPECT_TRUE(publish());
+    tree.put("nodes/n1/lxc/100.conf.tmp.7", "newer");
+    tree.rename("nodes/n1/lxc/100.conf.tmp.7", "nodes/n1/lxc/100.conf");
+    EXPECT_TRUE(publish());
+}
+
+TEST_F(Versions, KeptLinesOfGuestsAreNeverStale) {
+    std::mt19937 random(1);  // NOLINT(cert-msc32-c): a failure must repeat
+    const auto any = [&](const std::vector<std::string>& all) {
+        return all[random() % all.size()];
+    };
+    const auto node = [&] { return any({"nodes/n1", "nodes/n2", "nodes/n1.old", "old/n1"}); };
+    const auto type = [&] { return node() + any({"/lxc", "/qemu-server", "/saved"}); };
+    const auto file = [&] { return type() + any({"/100.conf", "/101.conf", "/102.conf", "/tmp"}); };
+    const std::vector<std::function<void()>> steps{
+        [&] { tree.mkdirs(type()); },       [&] { tree.put(file(), "x"); },
+        [&] { tree.put(file(), "y"); },     [&] { tree.unlink(file()); },
+        [&] { tree.mkdir(file()); },        [&] { tree.rmdir(file()); },
+        [&] { tree.rmdir(type()); },        [&] { tree.move(file(), file()); },
+        [&] { tree.move(type(), type()); }, [&] { tree.move(node(), node()); }};
+    int changes = 0;
+    int kept = 0;
+    for (int round = 0; round < 5000; ++round) {
+        const GuestLines lines = guest_lines(before);
+        for (auto count = 1 + random() % 4; count > 0; --count) {
+            steps[random() % steps.size()]();
+        }
+        const bool keeps = publish();
+        const bool same = lines == guest_lines(before);
+        ASSERT_TRUE(same || !keeps) << round;
+        changes += same ? 0 : 1;
+        kept += keeps && !lines.empty() ? 1 : 0;
+    }
+    EXPECT_GT(changes, 20);
+    EXPECT_GT(kept, 20);
 }
 
 TEST_F(Versions, OfAGuestGrowsWhenAnOlderFileReplacesItsConfiguration) {
