@@ -2,13 +2,14 @@
 // these nodes lose their quorum.
 //
 // Lowered below the votes of all nodes it makes a minority quorate, so it first names the nodes
-// that are missing and asks; `-yes` is the answer of scripts. It prints nothing when it is done, as
-// scripts know it; status shows what came of it.
+// that are missing and asks; `-yes` is the answer of scripts. It waits until /etc/pve is writable,
+// and then prints nothing, as scripts know it. Otherwise it says why not.
 //
 // Exit status: 0 changed; 1 refused, no answer; 255 not wanted, or not in a cluster.
 // Source: pvecm.md 4 (expected), properties.md Q9.
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <chrono>
 #include <ostream>
 #include <string>
@@ -20,6 +21,7 @@
 #include "pvecm/commands/look.h"
 #include "pvecm/lowered_votes.h"
 #include "pvecm/proxmox/proxmox.h"
+#include "totem/client/cluster_watch.h"
 #include "totem/core/votes.h"
 #include "totem/process/wait_until.h"
 #include "totemctl/engine/quorum_text.h"
@@ -82,18 +84,45 @@ bool still_the_same(Context& context, const View& before, int& exit_code) {
     return false;
 }
 
-// cfsd learns of the new votes a moment later, and would refuse a script's next write until then.
-void await_cfsd_after_override(const Context& context) {
-    static constexpr std::chrono::seconds kTimeout{5};
-    static constexpr std::array<std::string_view, 8> kPassingReasons{
-        "no-quorum",   "voting",   "earlier-votes", "insufficient",
-        "device-half", "founding", "empty-replica", "exchange"};
-    const auto settled = [&context] {
-        const FilesStatus files = totemctl::health::read_files_status(paths_of(context), kTimeout);
-        return std::ranges::count(kPassingReasons, std::string_view{files.reason}) == 0;
+// A cfsd that has just started, or has just read a longer node list, takes fewer votes for ones
+// that the ring has yet to count. It does so for as long as a ring may need to form.
+std::chrono::milliseconds longest_wait_for_cfsd(Context& context) {
+    constexpr std::chrono::seconds kMargin{5};
+    const std::string prefix = "runtime.config.totem.";
+    std::chrono::milliseconds wait = totem::client::ClusterWatchOptions{}.votes_follow + kMargin;
+    const auto keys = context.cluster.keys(prefix);
+    for (const std::string& name : {prefix + "token", prefix + "consensus"}) {
+        const std::string text = keys && keys->contains(name) ? keys->at(name) : "";
+        std::uint32_t ms = 0;
+        std::from_chars(text.data(), text.data() + text.size(), ms);
+        wait += std::chrono::milliseconds(ms);
+    }
+    return wait;
+}
+
+// cfsd learns of the new votes later, and would refuse a script's next write until then.
+void await_cfsd_after_override(Context& context) {
+    static constexpr std::array<std::string_view, 8> kLastingReasons{
+        totemctl::health::kCfsdNotRunning,
+        "stopped",
+        "conflict",
+        "foreign",
+        "unlisted",
+        "newer",
+        "disk-full",
+        "store-failed"};
+    FilesStatus files;
+    const auto done = [&files] {
+        return files.writable || files.reason == totemctl::health::kCfsdUnused;
     };
-    // The votes are set either way.
-    static_cast<void>(totem::process::wait_until(settled, kTimeout));
+    const auto settled = [&] {
+        files = totemctl::health::read_files_status(paths_of(context));
+        return done() || std::ranges::count(kLastingReasons, std::string_view{files.reason}) != 0;
+    };
+    if (!totem::process::wait_until(settled, longest_wait_for_cfsd(context)) || !done()) {
+        context.err << "The expected votes are set, but /etc/pve is not writable: "
+                    << files.reason_text << ". Run 'pvecm explain'.\n";
+    }
 }
 
 int set(Context& context, const View& view, std::uint32_t votes) {
