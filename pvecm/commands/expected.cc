@@ -21,7 +21,6 @@
 #include "pvecm/commands/look.h"
 #include "pvecm/lowered_votes.h"
 #include "pvecm/proxmox/proxmox.h"
-#include "totem/client/cluster_watch.h"
 #include "totem/core/votes.h"
 #include "totem/process/wait_until.h"
 #include "totemctl/engine/quorum_text.h"
@@ -85,11 +84,11 @@ bool still_the_same(Context& context, const View& before, int& exit_code) {
 }
 
 // A cfsd that has just started, or has just read a longer node list, takes fewer votes for ones
-// that the ring has yet to count. It does so for as long as a ring may need to form.
+// that the ring has yet to count. It does so for as long as a ring may need to form, and 2 s more.
 std::chrono::milliseconds longest_wait_for_cfsd(Context& context) {
-    constexpr std::chrono::seconds kMargin{5};
+    constexpr std::chrono::seconds kMargin{7};
     const std::string prefix = "runtime.config.totem.";
-    std::chrono::milliseconds wait = totem::client::ClusterWatchOptions{}.votes_follow + kMargin;
+    std::chrono::milliseconds wait = kMargin;
     const auto keys = context.cluster.keys(prefix);
     for (const std::string& name : {prefix + "token", prefix + "consensus"}) {
         const std::string text = keys && keys->contains(name) ? keys->at(name) : "";
