@@ -210,9 +210,13 @@ class Problems {
         const bool other_works =
             present_.first<Path>({self(), path.peer}, having(&Path::state, PathState::kUp)) !=
             nullptr;
-        // A lost address has a finding of its own, and is no matter of cables.
+        // A lost address has a finding of its own, and is no matter of cables. An interface that is
+        // down has one too, and explains why frames do not arrive.
         if (std::ranges::any_of(present_.all<Interface>({}), [&path](const Interface* interface) {
-                return interface->network == path.network && !interface->lost_address.empty();
+                const bool explains =
+                    interface->state == InterfaceState::kDown && path.out == Fault::kDead;
+                return interface->network == path.network &&
+                       (explains || !interface->lost_address.empty());
             })) {
             return;
         }

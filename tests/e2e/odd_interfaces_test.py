@@ -2,6 +2,9 @@
 """Network interfaces whose state misleads: they work without a carrier, only stand by, or lose what they accept."""
 
 import json
+import pathlib
+import re
+import subprocess
 import unittest
 
 import harness
@@ -17,6 +20,12 @@ def statistic(cluster, node, name):
 def findings(cluster, node):
     text = cluster.run(node, cluster.program(node, "totemctl"), "explain", "--json", "--last", "0", check=False)
     return json.dumps(json.loads(text))
+
+
+def set_cable(cluster, state):
+    """That of node 3 on network 1. Its interface stays up, and only loses its carrier."""
+    switch = pathlib.Path(cluster.state, "switch.pid").read_text().strip()
+    subprocess.run(["nsenter", "-t", switch, "-n", "ip", "link", "set", "net1port3", state], check=True)
 
 
 class NoCarrier(harness.LabTest):
@@ -52,6 +61,54 @@ class NoCarrier(harness.LabTest):
             harness.finish([cluster.load(node, 3, 60, 180, rate=10, deadline=20) for node in NODES], 30)
             self.assertEqual(cluster.members(1), ring)
             cluster.close()
+
+
+class SharedSwitch(harness.LabTest):
+    """Both networks are on one switch. So eth0 of node 3 answers ARP for eth1, and receives its frames."""
+
+    def shared(self, transport):
+        cluster = self.cluster([OURS] * 3, transport=transport, networks=2, secauth=True, token=None)
+        for node in NODES:
+            cluster.run(node, "sysctl", "-qw", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.eth0.rp_filter=0",
+                        "net.ipv4.conf.all.arp_ignore=0", "net.ipv4.conf.eth0.arp_ignore=0")
+        cluster.start()
+        cluster.wait_members(NODES, 20)
+        self.wait_up(cluster)
+        return cluster
+
+    def wait_up(self, cluster):
+        harness.wait_for("a sound path", lambda: statistic(cluster, 1, "path.node3.link1.state") == "up", 60)
+
+    def expect_the_interface(self, cluster, observers):
+        """The others get the answer of eth0 at once, and not only when their ARP entries have expired."""
+        hardware = json.loads(cluster.run(3, "ip", "-j", "link", "show", "eth0"))[0]["address"]
+        address = cluster.address(3, 1)
+        cluster.run(3, "nft", "add table ip t; add chain ip t c { type filter hook input priority 0; }; "
+                    "add rule ip t c iifname eth0 ip daddr %s counter" % address)
+        for node in 1, 2:
+            cluster.run(node, "sh", "-ec", "ip route add {0} dev eth0; ip neigh replace {0} lladdr {1} dev eth0".format(
+                address, hardware))
+        harness.wait_for("frames through eth0", lambda: int(re.findall(
+            r"packets (\d+)", cluster.run(3, "nft", "list", "chain", "ip", "t", "c"))[0]) > 200, 60)
+        for node in observers:
+            harness.wait_for("the finding", lambda: '"interface_down"' in findings(cluster, node), 20)
+            self.assertNotRegex(findings(cluster, node), '"(one_way|network_cut|no_route)"')
+
+    @harness.long_only
+    def test_a_cable_is_pulled(self):
+        for transport in "knet", "udpu":
+            cluster = self.shared(transport)
+            set_cable(cluster, "down")
+            self.expect_the_interface(cluster, (3, 1))
+            set_cable(cluster, "up")
+            self.wait_up(cluster)
+            cluster.close()
+
+    @harness.long_only
+    def test_the_interface_is_set_down_and_a_default_route_leads_nowhere(self):
+        cluster = self.shared("knet")
+        cluster.run(3, "sh", "-ec", "ip route add default via 10.99.0.254; ip link set eth1 down")
+        self.expect_the_interface(cluster, (3,))
 
 
 class IdleLink(harness.LabTest):

@@ -440,6 +440,15 @@ TEST(Health, ALostAddressIsNoMatterOfCables) {
     EXPECT_EQ(problems_of(facts), "interface_down/address 1");
 }
 
+TEST(Health, AnInterfaceThatIsDownExplainsWhyFramesPassOneWay) {
+    const std::string path = "path 1 0 1 peer=2 out=dead network=1\n";
+    Facts facts = cluster_of(3);
+    facts.present.events = decode("interface 1 0 1 what=down network=1\n" + path);
+    EXPECT_EQ(problems_of(facts), "interface_down 1");
+    facts.present.events = decode("interface 1 0 1 what=down network=0\n" + path);
+    EXPECT_EQ(problems_of(facts), "interface_down 1; one_way 1");
+}
+
 TEST(Health, EvidenceOfAnOwnFaultRulesOutAnOverride) {
     Facts facts = without_last(without_last(cluster_of(3)));
     facts.replicas.clear();

@@ -7,7 +7,7 @@ quorate_shell(totem_net
     receive_batch.cc send_queue.cc udp_link.cc udp_socket.cc
     datagram_seal.cc
     link_stats.cc offload_guard.cc
-    DEPENDS totem_seal totem_core Boost::headers Threads::Threads)
+    DEPENDS totem_seal totem_core totem_route Boost::headers Threads::Threads)
 # Transport knet around its core. A target of its own, so that only totemd links these libraries.
 quorate_shell(totem_knet_transport
     knet_compression.cc knet_crypto.cc knet_text.cc knet_transport.cc

@@ -11,12 +11,14 @@
 #include <memory>
 #include <net/if.h>
 #include <poll.h>
+#include <set>
 #include <sys/eventfd.h>
 #include <utility>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "totem/host/route.h"
 #include "totem/host/thread_shortage.h"
 
 namespace totem::net {
@@ -48,6 +50,22 @@ constexpr std::chrono::milliseconds kLookGap{20};
     // All of 127/8 is local though only 127.0.0.1 is listed.
     return address.family == IpAddress::Family::kV4 && found.family == IpAddress::Family::kV4 &&
            address.is_loopback() && found.is_loopback();
+}
+
+// By name. Empty if the kernel cannot be asked.
+std::set<std::string> interfaces_without_carrier() {
+    std::set<std::string> names;
+    ifaddrs* list = nullptr;
+    if (getifaddrs(&list) != 0) {
+        return names;
+    }
+    const std::unique_ptr<ifaddrs, decltype(&freeifaddrs)> owner(list, &freeifaddrs);
+    for (const ifaddrs* entry = list; entry != nullptr; entry = entry->ifa_next) {
+        if ((entry->ifa_flags & kUsable) != kUsable) {
+            names.emplace(entry->ifa_name);
+        }
+    }
+    return names;
 }
 
 }  // namespace
@@ -126,6 +144,11 @@ void InterfaceWatch::set_period(std::chrono::milliseconds period) {
     period_ = period;
 }
 
+void InterfaceWatch::set_peers(std::vector<Peer> peers) {
+    const std::lock_guard lock(mutex_);
+    peers_ = std::move(peers);
+}
+
 // poll() ignores a descriptor that could not be opened.
 void InterfaceWatch::await_announcement(std::chrono::milliseconds at_most) const {
     std::array<pollfd, 2> sources{{{announcements_.get(), POLLIN, 0}, {wakeup_.get(), POLLIN, 0}}};
@@ -164,12 +187,30 @@ InterfaceWatch::State InterfaceWatch::look() {
         return state_;
     }
     if (!found->up) {
-        state_ = {};
+        state_ = {.cannot_send = cannot_send()};
     } else if (!state_.up || found->index != state_.index) {
         const int error = use(found->index);
         state_ = {error == 0, error, found->index};
     }
     return state_;
+}
+
+// False wherever a route is not known.
+bool InterfaceWatch::cannot_send() {
+    std::unique_lock lock(mutex_);
+    std::vector<Peer> peers = peers_;
+    lock.unlock();
+    const IpAddress local = options_.local.without_scope();
+    std::erase_if(peers,
+                  [&local](const Peer& peer) { return peer.address.without_scope() == local; });
+    const std::set<std::string> dead = interfaces_without_carrier();
+    return !peers.empty() && std::ranges::all_of(peers, [&](const Peer& peer) {
+        if (peer.address.family != local.family) {
+            return false;
+        }
+        const host::Route route = host::route_between(local.to_string(), peer.address.to_string());
+        return route.refusal != 0 || dead.contains(route.interface);
+    });
 }
 
 // Multicast belongs to an interface, not to an address: it is set up again whenever that changes.

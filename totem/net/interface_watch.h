@@ -17,8 +17,10 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "totem/net/address.h"
+#include "totem/net/peer_table.h"
 #include "totem/net/udp_socket.h"
 
 namespace boost::asio {
@@ -46,6 +48,8 @@ class InterfaceWatch {
         // errno: the interface is up, but multicast cannot be set up on it, so the link is not.
         int multicast_error = 0;
         unsigned index = 0;  // of the interface while it is up, else 0
+        // It is down, and no peer has a route through an interface with a carrier.
+        bool cannot_send = false;
 
         friend bool operator==(const State&, const State&) = default;
     };
@@ -69,6 +73,8 @@ class InterfaceWatch {
     // Waits for a look that is under way. The sockets must stay open until then.
     void close();
     void set_period(std::chrono::milliseconds period);
+    // The node list, with or without this node. Also before open().
+    void set_peers(std::vector<Peer> peers);
 
   private:
     struct Timer;
@@ -77,6 +83,7 @@ class InterfaceWatch {
     void listen();
     [[nodiscard]] bool changed();
     [[nodiscard]] State look();
+    [[nodiscard]] bool cannot_send();
     [[nodiscard]] int use(unsigned index);
     void await_announcement(std::chrono::milliseconds at_most) const;
     void run(State told);
@@ -94,6 +101,7 @@ class InterfaceWatch {
     std::mutex mutex_;
     std::condition_variable stopping_;
     std::chrono::milliseconds period_{};  // by mutex_
+    std::vector<Peer> peers_;             // by mutex_
     bool stop_ = false;                   // by mutex_
     std::shared_ptr<Timer> start_timer_;  // until close()
     std::thread thread_;

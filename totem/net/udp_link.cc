@@ -92,6 +92,7 @@ class UdpLink::Impl : public Readable, public std::enable_shared_from_this<UdpLi
     std::uint64_t attachments_ = 0;        // tells the reports of earlier watches apart
     unsigned interface_ = 0;
     bool up_ = false;
+    bool cannot_send_ = false;
     bool heard_ = false;  // from a peer, in this batch, while the link is down
     Clock::time_point interface_changed_;
 
@@ -142,9 +143,9 @@ void UdpLink::Impl::attach(LinkSockets sockets) {
             }
         });
     };
-    apply(watch_.emplace(io_).open(
-        {config_.local, sockets_.multicast_sockets(), config_.on_thread_start}, config_.downcheck,
-        tell));
+    watch_.emplace(io_).set_peers(config_.peers);
+    apply(watch_->open({config_.local, sockets_.multicast_sockets(), config_.on_thread_start},
+                       config_.downcheck, tell));
     ready_.add(sockets_.unicast(), *this);
     if (multicasts()) {
         ready_.add(sockets_.multicast(), multicasts_);
@@ -170,6 +171,7 @@ void UdpLink::Impl::detach() {
 
 void UdpLink::Impl::apply(const InterfaceWatch::State& state) {
     up_ = state.up;
+    cannot_send_ = state.cannot_send;
     interface_changed_ = Clock::now();
     stats_.multicast_error = state.multicast_error;
     if (state.index != 0 && std::exchange(interface_, state.index) != state.index) {
@@ -216,9 +218,9 @@ bool UdpLink::Impl::receive(bool tokens) {
     } else if (config_.framing != nullptr) {
         config_.framing->on_batch_end();
     }
-    // The address is reachable through another interface, so the link works.
+    // Frames arrive through another interface, so the link works if they can leave too.
     if (std::exchange(heard_, false) && listener_ != nullptr && stats_.multicast_error == 0 &&
-        Clock::now() - interface_changed_ >= kDrainedAfter) {
+        !cannot_send_ && Clock::now() - interface_changed_ >= kDrainedAfter) {
         up_ = true;
         listener_->on_link_change(config_.link, true);
     }
@@ -455,6 +457,7 @@ void UdpLink::Impl::reconfigure(const LinkConfig& config) {
     config_.peers = config.peers;
     if (watch_) {
         watch_->set_period(config.downcheck);
+        watch_->set_peers(config.peers);
     }
     peers_.assign(config.peers, {config_.self, config_.local}, config_.port);
 }

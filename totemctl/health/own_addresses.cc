@@ -9,7 +9,7 @@
 
 #include "health/daemon_report.h"
 #include "totem/host/facts.h"
-#include "totemctl/health/route.h"
+#include "totem/host/route.h"
 
 namespace totemctl::health {
 
@@ -51,6 +51,23 @@ bool has_ring_address(const std::string& interface, const HostAddresses& address
     });
 }
 
+// Frames may arrive through another interface although none leaves.
+bool sends_in_vain(const std::vector<::health::Event>& events, std::int64_t network) {
+    bool lost = false;
+    for (const ::health::Event& event : events) {
+        const auto* path = event.as<::health::Path>();
+        if (path == nullptr || path->network != network) {
+            continue;
+        }
+        if (path->state == ::health::PathState::kUp ||
+            path->state == ::health::PathState::kDegraded) {
+            return false;
+        }
+        lost = lost || path->out == ::health::Fault::kDead;
+    }
+    return lost;
+}
+
 // `own` is this node's address on the network.
 void check_routes_from(const std::string& own, std::int64_t network, const HostAddresses& addresses,
                        ::health::Facts& facts) {
@@ -61,14 +78,14 @@ void check_routes_from(const std::string& own, std::int64_t network, const HostA
         if (node.id == facts.self || peer == host.running.end()) {
             continue;
         }
-        const Route route = route_between(own, peer->second);
+        const auto route = totem::host::route_between(own, peer->second);
         const std::string ends = "From " + own + " to " + peer->second + ": ";
         ::health::RouteFacts found{node.id, network, route.interface};
         if (route.refusal != 0) {
             found.fault = ends + std::generic_category().message(route.refusal) + '.';
         } else if (!route.interface.empty() && addresses.at(own).has_carrier &&
                    !has_ring_address(route.interface, addresses, facts) &&
-                   same_subnet(own, peer->second, addresses.at(own).netmask)) {
+                   totem::host::same_subnet(own, peer->second, addresses.at(own).netmask)) {
             found.diverted = true;
             found.fault = ends + "through " + route.interface + " instead of " +
                           host.interfaces.at(network) + '.';
@@ -99,8 +116,9 @@ void check_own_addresses(::health::Facts& facts) {
             return event.is<Interface>() && event.network() == network;
         });
         // A route may reach an address whose own interface has no carrier.
-        const bool works =
-            known != events.end() && known->as<Interface>()->state == InterfaceState::kUp;
+        const bool works = known != events.end() &&
+                           known->as<Interface>()->state == InterfaceState::kUp &&
+                           !sends_in_vain(events, network);
         const bool up = found != addresses.end() && (found->second.has_carrier || works);
         const Event seen(Interface{.state = up ? InterfaceState::kUp : InterfaceState::kDown,
                                    .lost_address = found == addresses.end() ? address : "",

@@ -1,4 +1,4 @@
-#include "totemctl/health/route.h"
+#include "totem/host/route.h"
 
 #include <arpa/inet.h>
 #include <array>
@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-namespace totemctl::health {
+namespace totem::host {
 
 namespace {
 
@@ -109,4 +109,4 @@ bool same_subnet(const std::string& own, const std::string& peer, const std::str
     return subnet(address_bytes(own)) == subnet(address_bytes(peer));
 }
 
-}  // namespace totemctl::health
+}  // namespace totem::host

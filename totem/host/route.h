@@ -3,7 +3,7 @@
 
 #include <string>
 
-namespace totemctl::health {
+namespace totem::host {
 
 struct Route {
     int refusal = 0;           // an errno, if the kernel would not send
@@ -15,4 +15,4 @@ struct Route {
 [[nodiscard]] bool same_subnet(const std::string& own, const std::string& peer,
                                const std::string& netmask);
 
-}  // namespace totemctl::health
+}  // namespace totem::host
