@@ -21,6 +21,7 @@
 #include "totem/core/frame.h"
 #include "totem/group/stack.h"
 #include "totem/ipc/server.h"
+#include "totem/link/rollback_watch.h"
 #include "totem/net/networks.h"
 #include "totem/net/packet_seal.h"
 #include "totem/process/log.h"
@@ -82,6 +83,7 @@ class Daemon final : private DriverListener {
     void on_link_change(LinkId link, bool up) override;
     void on_path_change(const link::PathChange& change) override;
     void on_seal_event(const net::SealEvent& event) override;
+    void on_path_frame(const Received& received) override;
     void on_stranger(NodeId node, const net::IpAddress& source) override;
     [[nodiscard]] bool awaits_parts() const override { return services_.cpg_door().awaits_parts(); }
     void on_overload(group::ConnectionId client) override {
@@ -151,6 +153,7 @@ class Daemon final : private DriverListener {
     net::ReadySet ready_{io_};
     KeyRing keys_;
     std::unique_ptr<net::PacketSeal> seal_;
+    link::RollbackWatch rollback_watch_;
     net::Networks link_{io_, ready_, pool_};
     KnetSetup knet_{{io_, link_, pool_, services_, log_}};
     // knet sends its packets over link_.

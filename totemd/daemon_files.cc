@@ -59,6 +59,20 @@ std::optional<Failure> Daemon::open_seal() {
     return std::nullopt;
 }
 
+// Only a sealed ring takes its nonces from a counter.
+void Daemon::on_path_frame(const Received& received) {
+    if (!seal_) {
+        return;
+    }
+    const auto heartbeat = link::decode_heartbeat(received.frame.bytes());
+    if (heartbeat && rollback_watch_.on_heartbeat(now(), *heartbeat)) {
+        seal_->renew_session(heartbeat->sent_at);
+        say(Severity::kWarning, "TOTEM",
+            "This machine was rolled back with its memory, and has repeated nonces of its "
+            "encryption. It starts a new sealed session");
+    }
+}
+
 void Daemon::use_keys() {
     if (!configuration_.knet()) {
         say(Severity::kNotice, "TOTEM", keys_.use(services_.keys(), *seal_));
@@ -311,7 +325,9 @@ void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
 
 void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     const auto& links = configuration_.resolved.links;
-    driver_.input(group::SetNetworks{link_layer_config(configuration_, link_, knet_.protection())});
+    link::Config layer = link_layer_config(configuration_, link_, knet_.protection());
+    rollback_watch_.configure(layer);
+    driver_.input(group::SetNetworks{std::move(layer)});
     for (const config::ResolvedLink& old : before) {
         if (std::ranges::count(links, old.number, &config::ResolvedLink::number) == 0) {
             say(Severity::kNotice, "TOTEM",

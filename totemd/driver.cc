@@ -157,6 +157,11 @@ bool Driver::requests_wait() {
 // ----------------------------------------------------------------------------------------
 
 void Driver::on_frames(std::span<Received> frames) {
+    for (const Received& received : frames) {
+        if (measures_path(received)) {
+            parts_.listener.on_path_frame(received);
+        }
+    }
     if (std::ranges::all_of(frames, measures_path)) {
         step_heartbeats(frames);
         return;

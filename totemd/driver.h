@@ -49,6 +49,8 @@ class DriverListener {
     virtual void on_link_change(LinkId link, bool up) = 0;
     virtual void on_path_change(const link::PathChange& change) = 0;
     virtual void on_seal_event(const net::SealEvent& event) = 0;
+    // A frame that measures a path, such as a heartbeat, before the stack gets it.
+    virtual void on_path_frame(const Received& /*received*/) {}
     virtual void on_stranger(NodeId node, const net::IpAddress& source) = 0;
     // A request of this client waits for room in the ring's queue.
     virtual void on_overload(group::ConnectionId client) = 0;

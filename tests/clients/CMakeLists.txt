@@ -51,6 +51,8 @@ add_executable(file_writer file_writer.cc)
 target_link_libraries(file_writer PRIVATE quorate_options)
 add_library(fast_clock SHARED fast_clock.cc)
 target_link_libraries(fast_clock PRIVATE quorate_options)
+add_library(same_random SHARED same_random.cc)
+target_link_libraries(same_random PRIVATE quorate_options)
 add_library(host_limits SHARED host_limits.cc)
 target_link_libraries(host_limits PRIVATE quorate_options ${CMAKE_DL_LIBS})
 

@@ -54,6 +54,7 @@ quorate_lab_test(interop_sick_node ${CMAKE_SOURCE_DIR}/tests/interop/sick_node_t
 quorate_lab_test(e2e_knet ${CMAKE_CURRENT_SOURCE_DIR}/knet_cluster_test.py)
 quorate_lab_test(e2e_odd_interfaces ${CMAKE_CURRENT_SOURCE_DIR}/odd_interfaces_test.py)
 quorate_lab_test(e2e_expected ${CMAKE_CURRENT_SOURCE_DIR}/expected_test.py)
+quorate_lab_test(e2e_rollback ${CMAKE_CURRENT_SOURCE_DIR}/rollback_test.py)
 quorate_lab_test(e2e_totemd_disk ${CMAKE_CURRENT_SOURCE_DIR}/totemd_disk_test.py)
 quorate_lab_test(e2e_host_trouble ${CMAKE_CURRENT_SOURCE_DIR}/host_trouble_test.py)
 quorate_lab_test(e2e_knet_links ${CMAKE_CURRENT_SOURCE_DIR}/knet_links_test.py)

@@ -182,6 +182,16 @@ void PacketSeal::set_keys(std::vector<ClusterKey> keys) {
     }
 }
 
+void PacketSeal::renew_session(std::uint64_t unique) {
+    random_.fill(salt_);
+    put(salt_, 0, get<std::uint64_t>(salt_, 0) ^ unique);
+    own_key_.derive(keys_.front(), config_.self, salt_);
+    for (Peer& peer : peers_) {
+        peer.proven = false;  // its windows lack what was accepted after the snapshot
+        peer.challenge.reset();
+    }
+}
+
 void PacketSeal::derive_keys(Peer& peer) {
     if (!peer.proven) {
         return;
@@ -333,7 +343,9 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
     }
     const bool proven = peer->proven && peer->salt == header->salt;
     ReplayWindow& window = peer->windows.at(slot(at.link));
-    if (proven && window.taken(header->counter)) {
+    const bool repeated = proven && window.taken(header->counter);
+    // A sender that was rolled back may have to prove this session before it can learn of that.
+    if (repeated && (!header->hello || at.now - peer->heard < kSessionSilence)) {
         opened.verdict = Verdict::kReplayed;
         return;
     }
@@ -341,7 +353,7 @@ void PacketSeal::examine(const Arrival& at, FrameRef& frame, Opened& opened) {
         opened.verdict = Verdict::kForged;
         return;
     }
-    if (proven) {
+    if (proven && !repeated) {
         window.take(header->counter);
         peer->heard = at.now;
     }

@@ -4,7 +4,7 @@
 // the same seal. One seal per node, shared by all of its links.
 //
 // Nonces. Each life of a node draws a 128-bit salt; key = KDF(cluster key, node, salt), nonce = a
-// counter from 1. No stored state can roll this back.
+// counter from 1. No stored state can roll this back. A live snapshot can: see renew_session().
 //
 // Volume. AES-GCM wears a key out, so the counter also selects a subkey. While a peer cannot derive
 // subkeys, ChaCha20-Poly1305, which has no such limit, takes over from the first AES key.
@@ -106,6 +106,9 @@ class PacketSeal {
     // The keys that are accepted, at most kKeysMax; the first is sent with. Rotation (C5): {old,
     // new} everywhere, then {new, old} everywhere, then {new}.
     void set_keys(std::vector<ClusterKey> keys);
+    // After a rollback of this machine's memory: draws a new salt, and proves all peers again. The
+    // random source may have been rolled back too, so `unique` must differ after each rollback.
+    void renew_session(std::uint64_t unique);
 
     // `head` then `body` as one sealed frame for node `to`, kNoNode for everyone.
     [[nodiscard]] FrameRef seal(LinkId link, NodeId to, std::span<const std::byte> head,

@@ -1,0 +1,49 @@
+#!/usr/bin/env python3
+"""A node of a sealed ring is rolled back with its memory, to a snapshot from the moment of its start.
+
+Both of its runs draw the same random numbers, and so the same salt. The clock of the first is an hour ahead."""
+
+import unittest
+
+import harness
+from harness import OURS
+
+NODES = (1, 2, 3)
+RENEWED = "This machine was rolled back"
+
+
+class Rollback(harness.LabTest):
+    def roll_back(self, cluster):
+        same = ["LD_PRELOAD=" + harness.library("same_random")]
+        cluster.node_env[3] = [*same, "unshare", "--time", "--monotonic=3600", "--fork"]
+        cluster.start()
+        cluster.wait_members(NODES, 20)
+        # An idle node needs over a minute to pass the counter of so many frames.
+        harness.finish([cluster.load(3, 1, 5000, 5000, sizes=(1300, 1300))], 90)
+        cluster.kill(3)
+        cluster.wait_members((1, 2), 20)
+        cluster.node_env[3] = same
+        cluster.start(3)
+        cluster.wait_members(NODES, 30)
+        cluster.wait_log(3, RENEWED)
+        harness.finish([cluster.load(node, 3, 20, 60) for node in NODES], 60)
+        # A peer whose echo can be read only after the renewal causes one more.
+        self.assertIn([cluster.log(node).count(RENEWED) for node in NODES], ([0, 0, 1], [0, 0, 2]))
+        self.assertNotIn("Two live nodes", cluster.log(1) + cluster.log(2))
+
+    @harness.long_only
+    def test_it_returns_with_a_new_session(self):
+        for transport, networks in ("udpu", 1), ("udp", 2):
+            cluster = self.cluster([OURS] * 3, transport=transport, networks=networks, secauth=True)
+            self.roll_back(cluster)
+            cluster.close()
+
+    @harness.long_only
+    def test_beside_an_earlier_release(self):
+        cluster = self.cluster([OURS] * 3, secauth=True)
+        cluster.programs[1] = harness.released("90a3821")
+        self.roll_back(cluster)
+
+
+if __name__ == "__main__":
+    unittest.main()
