@@ -35,7 +35,7 @@ struct CopyTarget {
     // The text is not known to be the cluster's: it replaces only a file that is missing or
     // invalid.
     bool repair_only = false;
-    bool committed = false;  // the text is that of an epoch without an override
+    bool committed = false;  // Status::commits_config holds for the text's epoch
     // How long a sync is waited for; absent: until it ends. totemd syncs what it confirms.
     std::optional<totem::Duration> disk_wait = {};
 };

@@ -267,7 +267,7 @@ void GroupThread::perform(Instant now) {
         host_config_.on_status(now, false, status.members);  // before a tree that does not count
     }
     host_config_.on_ring(member_->ring_number());
-    host_config_.on_durable(member_->replica().durable_version(), !status.override_epoch);
+    host_config_.on_durable(member_->replica().durable_version(), status.commits_config);
     around_.published.publish_lease_end(member_->client().lease_end());
     if (effects.published) {
         show_tree(now);

@@ -41,7 +41,7 @@ class HostConfig {
     void repair(const TreeView& tree);
     // Status::in_sync and Status::members, whenever they may have changed.
     void on_status(Instant now, bool in_sync, const std::vector<NodeId>& members);
-    // Replica::durable_version(), after each step. `regular`: the epoch is no override.
+    // Replica::durable_version(), after each step. `regular`: Status::commits_config.
     void on_durable(std::uint64_t version, bool regular = false) noexcept {
         timer_.set_durable(version);
         regular_ = regular;

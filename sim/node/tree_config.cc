@@ -52,7 +52,7 @@ void TreeConfig::see(Instant now, const cfs::TreeView& tree, const cfs::Status& 
     }
     life_.writable = writable;
     life_.lowest = !status.synced.empty() && status.synced.front() == id_of(node_);
-    life_.regular = !status.override_epoch;
+    life_.regular = status.commits_config;
     life_.members = status.members;
 }
 

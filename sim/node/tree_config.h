@@ -61,7 +61,7 @@ class TreeConfig {
         std::uint64_t highest_seen = 0;
         std::uint64_t running = 0;
         bool writable = false;
-        bool regular = false;  // the epoch is no override
+        bool regular = false;  // cfs::Status::commits_config
         bool lowest = false;   // of the synced replicas
         std::vector<NodeId> members;
         std::optional<std::string> wanted;

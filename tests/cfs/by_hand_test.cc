@@ -8,6 +8,7 @@ namespace cfs::testing::by_hand_test {
 namespace {
 
 constexpr const char* kGuest = "nodes/a/lxc/100.conf";
+constexpr const char* kLock = "priv/lock/0";
 
 class Rescue : public ProxmoxSite {
   public:
@@ -128,6 +129,73 @@ TEST(LocalWrites, LoseToOneWriteOfAMajorityThatHasRestarted) {
     site.switch_off({1, 2});
     site.reunite();
     EXPECT_TRUE(site.all_have("status1") && site.has_saved(3, "alone"));
+}
+
+// The last node removes a guest in local mode and is off, while node 1 only takes locks.
+void remove_guest_beside_locks(Rescue& site, int writes, int locks) {
+    const std::uint32_t last = site.options.nodes.back();
+    const Inode priv = site.perform(1, MakeDirectory{kRootInode, "priv"});
+    const Inode folder = site.perform(1, MakeDirectory{priv, "lock"});
+    site.in_local_mode(last, [&] {
+        site.remove(last, "guest");
+        site.work(last, "more", writes);
+    });
+    site.run(15s);
+    for (int lock = 0; lock < locks; ++lock) {
+        site.perform(1, MakeDirectory{folder, std::to_string(lock)});
+    }
+}
+
+TEST(LocalWrites, LoseToAMajorityInServiceThatOnlyTakesLocks) {
+    for (const std::uint32_t late : {0U, 1U, 3U}) {
+        Rescue site;
+        remove_guest_beside_locks(site, 9, 1);
+        site.reunite(late);
+        EXPECT_TRUE(site.all_have("guest") && site.all_have(kLock)) << late;
+        EXPECT_TRUE(site.has_saved(3, "alone")) << late;
+    }
+}
+
+TEST(LocalWrites, AgainstAMajorityThatHasRestartedTheVersionDecides) {
+    for (const int locks : {1, 20}) {
+        Rescue site;
+        remove_guest_beside_locks(site, 5, locks);
+        site.switch_off({1, 2});
+        site.connect({{1, 2}});
+        site.reunite();
+        EXPECT_TRUE(site.all_have(locks == 1 ? "alone" : kLock)) << locks;
+    }
+}
+
+TEST(LocalWrites, LoseToTheHigherVersionOfAHalfWithTheDevice) {
+    Rescue site({1, 2});
+    site.options.always_quorate = true;
+    site.options.voting.tie_break = totem::kNoNode;
+    site.reunite();
+    site.set_voting(site.options.voting);
+    site.run(5s);
+    remove_guest_beside_locks(site, 0, 20);
+    site.reunite();
+    EXPECT_TRUE(site.all_have("guest") && site.all_have(kLock) && site.has_saved(2, "alone"));
+}
+
+TEST(LocalWrites, StayIfTheOtherNodeOfTwoHasOnlyWaited) {
+    Rescue site({1, 2});
+    site.in_local_mode(1, [] {});
+    site.reunite();
+    EXPECT_TRUE(site.all_have("alone"));
+}
+
+TEST(LocalWrites, AllMembersKeepThemAgainstLocksIfOneAnnouncesFormat10) {
+    for (const std::uint32_t older : {1U, 2U, 3U}) {
+        Rescue site;
+        site.replica_options.highest_format = Format::k10;
+        site.restart(older);
+        site.replica_options.highest_format = older == 3 ? Format::k10 : Format::k11;
+        remove_guest_beside_locks(site, 0, 20);
+        site.reunite();
+        EXPECT_TRUE(site.all_have("alone") && site.writes(older, "after")) << older;
+    }
 }
 
 TEST(LocalWrites, LoseOnANodeThatIsSeparatedOrHasAnOlderConfiguration) {
@@ -252,6 +320,23 @@ TEST(RolledBackMemory, TheNodeWritesAgainAfterAnOldSnapshot) {
     });
     site.reunite();
     EXPECT_TRUE(site.writes(3, "after") && site.all_have("after"));
+}
+
+TEST(HalfOfAPair, CommitsCorosyncConfUnlessTheVotesAreLowered) {
+    for (const bool restarted : {false, true}) {
+        Site site({1, 2}, true);
+        site.follow_quorum();
+        EXPECT_TRUE(site.status(1).commits_config);
+        site.power_cut(2);
+        if (restarted) {
+            site.restart(1);
+        }
+        site.run(15s);
+        EXPECT_TRUE(site.writes(1, "a"));
+        EXPECT_TRUE(site.status(1).override_epoch && site.status(1).commits_config);
+        site.override_on(1);
+        EXPECT_TRUE(site.writes(1, "b") && !site.status(1).commits_config);
+    }
 }
 
 void replace_first_by_pmxcfs(Site& site, bool device_votes) {

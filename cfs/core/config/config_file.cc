@@ -54,9 +54,9 @@ bool has_device(const config::LoadResult& file) {
     return file.draft && !file.draft->quorum.device.model.empty();
 }
 
-// The survivor of a pair writes only in epochs that count as overrides. If it lost power now, and
-// this file were a draft, the other node would keep the device and the only quorum. The host's own
-// file may have lost the device earlier, since that can be the only way to write the tree.
+// The survivor of a pair may write under an override. If it lost power now, and this file were a
+// draft, the other node would keep the device and the only quorum. The host's own file may have
+// lost the device earlier, since that can be the only way to write the tree.
 bool drops_device(const InstallFacts& facts, const config::LoadResult& wanted,
                   const config::LoadResult& present) {
     return !has_device(wanted) &&

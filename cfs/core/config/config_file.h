@@ -38,7 +38,7 @@ struct InstallFacts {
     std::vector<NodeId> members{};
     // The tree is not known to be the cluster's: it replaces only a missing or invalid file.
     bool repair_only = false;
-    bool regular = false;  // the tree is that of an epoch without an override
+    bool regular = false;  // Status::commits_config holds for the tree's epoch
 };
 struct InstallVerdict {
     enum class Action : std::uint8_t {

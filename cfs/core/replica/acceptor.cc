@@ -45,7 +45,8 @@ bool wins_against(const Epoch& epoch, Exchange& exchange, NodeId self, bool two_
                         .earlier_choice = epoch.proposal().choice,
                         .two_node = two_node,
                         .format = epoch.proposal().format,
-                        .trusts_device_half = exchange.formats().all_know(Format::k9)};
+                        .trusts_device_half = exchange.formats().all_know(Format::k9),
+                        .weighs_local_mode = exchange.formats().all_know(Format::k11)};
     const Hello own = exchange.own_hello();
     const std::map<NodeId, Claims> claims = exchange.facts().claims();
     if (claims.contains(epoch.proposer())) {

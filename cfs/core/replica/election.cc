@@ -26,6 +26,11 @@ bool among(const std::vector<NodeId>& nodes, NodeId node) {
     return std::ranges::find(nodes, node) != nodes.end();
 }
 
+bool all_announce(const RoundFacts& facts, Format format) {
+    return std::ranges::all_of(
+        facts.heard, [&](const auto& each) { return Format{each.second.announced} >= format; });
+}
+
 // A half is no quorum by the present votes, and the device stands in only for those.
 bool satisfies_earlier_votes(const Propose& proposal, const std::vector<NodeId>& nodes) {
     if (!proposal.device_half) {
@@ -89,8 +94,8 @@ Election::Election(const RoundFacts& facts, Voting voting, Halves halves)
     : facts_(&facts), votes_(name_of(voting)) {
     given_ = {voting, {}, facts.kept, !facts.contradicting.empty(), halves.two_node};
     given_.format = facts.lowest_format();
-    given_.trusts_device_half = std::ranges::all_of(
-        facts.heard, [](const auto& each) { return Format{each.second.announced} >= Format::k9; });
+    given_.trusts_device_half = all_announce(facts, Format::k9);
+    given_.weighs_local_mode = all_announce(facts, Format::k11);
     terms_.voting = halves.overridden ? voting.overridden() : std::move(voting);
     terms_.device_half = halves.allowed;
     given_.claims = facts.claims();

@@ -22,6 +22,7 @@
 #include <variant>
 #include <vector>
 
+#include "cfs/core/replica/names.h"
 #include "cfs/core/replica/voting.h"
 #include "cfs/core/tree/operation.h"
 #include "cfs/core/tree/state.h"
@@ -226,6 +227,8 @@ struct Status {
     std::optional<Instant> since, until;
     std::uint64_t epoch = 0;  // the open one; 0: none
     bool override_epoch = false;
+    // The open epoch is regular, or its ring has quorum with a device and without lowered votes.
+    bool commits_config = false;
     std::uint32_t epoch_votes = 0;  // of all nodes that the open epoch lists
     bool local = false;
     // Readers see the files of the open epoch. That also holds on a replica that is read-only
@@ -327,7 +330,8 @@ struct ReplicaOptions {
     std::chrono::milliseconds override_wait{10000};
     std::size_t wishes_max = 1024;  // waiting or under way
     std::size_t buffered_bytes_max = std::size_t{64} << 20U;
-    bool announces_format = true;  // false: it acts as 0.4.0 does, for tests of mixed groups
+    bool announces_format = true;         // false: it acts as 0.4.0 does, for tests of mixed groups
+    Format highest_format = Format::k11;  // likewise: with k10 it acts as 0.11.0 does
     // A replica cannot parse corosync.conf. A host whose tree has one sets this (config_file.h).
     std::uint64_t (*config_version_in)(const TreeView&) = [](const TreeView&) {
         return std::uint64_t{0};

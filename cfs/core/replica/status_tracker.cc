@@ -259,6 +259,8 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
     if (const CurrentEpoch& epoch = *from_.epoch; epoch && epoch->is_open()) {
         next.epoch = epoch->number();
         next.override_epoch = epoch->proposal().succession == SuccessionName{};
+        const Voting& votes = from_.group->voting();
+        next.commits_config = !next.override_epoch || (votes.has_device() && !votes.lowered());
         next.epoch_votes = epoch->proposal().voting.total();
         next.synced = epoch->turns().synced();
         next.lagging = epoch->turns().lagging();

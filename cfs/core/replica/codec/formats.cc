@@ -6,7 +6,7 @@
 namespace cfs::replication {
 
 void Formats::enter(const View& view) {
-    own_ = view.vouching ? Format::k10 : Format::k8;
+    own_ = view.vouching ? context_->options().highest_format : Format::k8;
     const std::map<NodeId, Known> before = std::exchange(members_, {});
     for (const Process& each : view.members) {
         const auto old = before.find(each.node);
@@ -50,7 +50,7 @@ void Formats::send(Hello hello) {
             return;
         }
         const std::vector<std::byte> wrapped = encode(Message{hello});
-        hello.format = own_;
+        hello.format = std::min(own_, Format::k10);
         const std::vector<std::byte> latest = encode(Message{hello});
         context_->send(own_ == Format::k8 ? Operate{EpochName{}, {wrapped}}
                                           : Operate{EpochName{}, {wrapped, latest}});

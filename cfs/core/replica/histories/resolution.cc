@@ -311,6 +311,20 @@ bool is_current(NodeId node, const Circumstances& given) {
            });
 }
 
+// Locks are no writes, but a side that holds them runs guests by its files. So the local mode of
+// `node` loses as a side would: to a majority that has gone on without it and without a break, and
+// to a higher tree version.
+bool is_outweighed(const Meeting& meeting, NodeId node, NodeId winner) {
+    const std::map<NodeId, Claims>& claims = meeting.given.claims;
+    const std::uint64_t left_in = meeting.histories.at(node).last.position.epoch;
+    const auto went_on = [&](const auto& each) {
+        return claims.at(each.first).serving && each.second.lineage.regular_epoch() > left_in &&
+               has_left_run(meeting, node, each.first);
+    };
+    return meeting.given.weighs_local_mode && (std::ranges::any_of(meeting.histories, went_on) ||
+                                               claims.at(winner).age > claims.at(node).age);
+}
+
 // The members whose local mode counts. If all that have the winning files ran in it, those do.
 // Otherwise only current members of that cluster do, and only if no other side has written.
 Nodes local_heirs(const Meeting& meeting, NodeId winner) {
@@ -320,7 +334,8 @@ Nodes local_heirs(const Meeting& meeting, NodeId winner) {
         const HistoryReport& own = meeting.members.at(node);
         return own.branch && own.branch->index != 0 && own.origin == kept.origin &&
                own.lineage.last_write().position.index > own.branch->index &&
-               is_current(node, meeting.given) && by_only_writer(meeting);
+               is_current(node, meeting.given) && by_only_writer(meeting) &&
+               !is_outweighed(meeting, node, winner);
     };
     std::erase_if(heirs, [&](NodeId node) { return !kept.branch && !counts(node); });
     return heirs;

@@ -26,6 +26,7 @@ struct Circumstances {
     std::map<NodeId, Claims> claims{};  // of every member; empty beside a release up to 0.3.0
     Format format = Format::k8;  // the lowest of all Hellos; in format 7 no report has a version
     bool trusts_device_half = false;  // all announce format 9; 0.5.0 expects another proposer
+    bool weighs_local_mode = false;   // all announce format 11; 0.11.0 expects another proposer
 
     [[nodiscard]] bool follows_quorum() const {
         return !claims.empty() && std::ranges::all_of(claims, [](const auto& each) {
