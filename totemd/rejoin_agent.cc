@@ -55,6 +55,7 @@ reconfig::rejoin::Setup setup_of(const Configuration& configuration, const HostF
     const config::TieBreaker tie = config::requested_tie_breaker(configuration.cluster.quorum);
     setup.tie_breaker = {static_cast<votequorum::TieBreaker::Kind>(tie.kind), tie.nodes};
     setup.committed = configuration.committed;
+    setup.replaced = host.latest().replaced;
     if (configuration.unstored) {
         setup.version_on_disk = configuration.unstored->version_on_disk;
     }
@@ -221,9 +222,10 @@ void RejoinAgent::step(reconfig::rejoin::Effects effects) {
     }
     // cfsd may start for the first time after totemd, or give way to pmxcfs.
     const HostFacts::Facts facts = facts_.latest();
-    if (core_.setup().managed != facts.uses_cfsd) {
+    if (core_.setup().managed != facts.uses_cfsd || core_.setup().replaced != facts.replaced) {
         reconfig::rejoin::Setup setup = core_.setup();
-        setup.managed = !setup.managed;
+        setup.managed = facts.uses_cfsd;
+        setup.replaced = facts.replaced;
         core_.reconfigure(std::move(setup));
     }
     const auto ring =
@@ -231,8 +233,8 @@ void RejoinAgent::step(reconfig::rejoin::Effects effects) {
     const Instant next = executor_.step(now(), ring, std::move(effects));
     parts_.services.set_removal(removal_of(core_));
     parts_.diagnosis.on_config_problem(core_);
-    if (const std::uint64_t version = core_.origin().replaced; version != 0) {
-        parts_.diagnosis.on_replaced_edit(core_, facts.removed_copy != version);
+    if (const std::uint64_t version = core_.origin().replaced; version != 0 || facts.replaced) {
+        parts_.diagnosis.on_replaced_edit(core_, version != 0 && facts.removed_copy != version);
     }
     facts_.refresh(core_.origin().replaced);
     show_stored_versions();

@@ -15,7 +15,8 @@ struct Candidate {
     const Standing& own;
     const std::optional<Confirmed>& previous;
     // The ring had a majority by confirmed votes when this node loaded the file, and ever since.
-    // A loss of quorum by the file's own removal of the device does not count.
+    // A loss of quorum by the file's own removal of the device does not count, nor one that leaves
+    // a sealed ring its members and the device's vote.
     bool loaded_in_majority = false;
     bool rolled_back = false;  // this node has confirmed a later file before
 };

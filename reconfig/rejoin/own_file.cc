@@ -166,6 +166,9 @@ void OwnFile::follow(Instant now, const Setup& setup, const RingState& ring, con
         }
     }
     confirm(setup, ring, peers);
+    if (own_.is_confirmed() && setup.replaced && setup.replaced->file == own_.file) {
+        origin_.replaced = 0;  // the cluster has taken that edit after all
+    }
     stop_ignoring(now, peers);
     ignore_outvoted(now, peers);
     notice_takeover(now, peers);
@@ -208,7 +211,10 @@ void OwnFile::follow_members(const Setup& setup, const RingState& ring) {
     const bool gave_up_device = origin_.confirmed && members == own_.members &&
                                 running_.votes == origin_.confirmed->votes &&
                                 running_.device_votes < origin_.confirmed->device_votes;
-    loaded_in_majority_ = loaded_in_majority_ && (majority || gave_up_device);
+    // So are those of a half that has added a node, for as long as the device votes for them.
+    // Without a seal, the other half could not fetch that file, and would join with its own.
+    const bool kept_device = setup.sealed && ring.device_votes && members == own_.members;
+    loaded_in_majority_ = loaded_in_majority_ && (majority || gave_up_device || kept_device);
     lost_member_ = lost_member_ || (own_.contest == Contest::kSoleSinceStart &&
                                     !std::ranges::includes(members, own_.members));
     own_.members = std::move(members);
@@ -343,9 +349,13 @@ void OwnFile::ignore_outvoted(Instant now, const Peers& peers) {
     }
 }
 
-// A draft with a lower version may be a change that the cluster has confirmed without this node.
+// A file with a lower version may be a change that the cluster has confirmed without this node.
+// But this node has made its own rescue by hand, and may still count on those votes.
 bool OwnFile::yield_to(const Standing& donor) {
-    if (rolled_back_ || (own_.is_draft() && own_.file.version >= donor.file.version)) {
+    const bool rescue =
+        is_forked_from(own_, donor) &&
+        std::ranges::any_of(own_.members, [this](NodeId node) { return follows_own_rescue(node); });
+    if (rolled_back_ || rescue || own_.file.version >= donor.file.version) {
         origin_.replaced = own_.file.version;
     }
     // A keeper that was rolled back may have confirmed edits of its own since.

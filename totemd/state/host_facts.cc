@@ -1,22 +1,62 @@
 #include "totemd/state/host_facts.h"
 
+#include <cerrno>
 #include <condition_variable>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <thread>
-#include <unistd.h>
 #include <utility>
 
+#include "reconfig/rejoin/confirmation.h"
+#include "totem/config/load.h"
+#include "totem/config/quorum_check.h"
 #include "totem/process/process.h"
+#include "totem/process/read_file.h"
 #include "totemd/fetched_config.h"
 
 namespace totem::daemon {
 
+namespace {
+
+namespace rejoin = reconfig::rejoin;
+
+// It asks no resolver, so a node without a nodeid gives a digest that no running file has.
+std::optional<rejoin::ReplacedEdit> edit_in(const std::string& text) {
+    const config::LoadResult loaded = config::parse(text, "corosync.conf");
+    if (!loaded.draft) {
+        return std::nullopt;
+    }
+    const config::ClusterConfig& file = *loaded.draft;
+    rejoin::Confirmed record{.file = {file.totem.config_version, rejoin::digest_of(text)}};
+    for (const config::NodeConfig& node : file.nodes) {
+        record.votes[NodeId{node.nodeid}] = node.quorum_votes;
+    }
+    if (!file.quorum.device.model.empty()) {
+        record.device_votes = config::effective_device_votes(file);
+    }
+    return rejoin::ReplacedEdit{record.file, rejoin::votes_digest(record)};
+}
+
+}  // namespace
+
 struct HostFacts::Shared {
-    [[nodiscard]] Facts look(std::uint64_t replaced) const {
-        const bool removed =
-            replaced != 0 && ::access(rival_path(line.config_path(), replaced).c_str(), F_OK) != 0;
-        return {uses_cfsd(line), removed ? replaced : 0};
+    [[nodiscard]] Facts look(std::uint64_t replaced) {
+        Facts found{uses_cfsd(line)};
+        if (replaced == 0) {
+            return found;
+        }
+        const auto text = process::read_file(rival_path(line.config_path(), replaced));
+        if (!text) {
+            found.removed_copy = text.error() == ENOENT ? replaced : 0;
+            return found;
+        }
+        if (*text != copy) {
+            copy = *text;
+            edit = edit_in(copy);
+        }
+        found.replaced = edit;
+        return found;
     }
 
     void run() {
@@ -38,6 +78,8 @@ struct HostFacts::Shared {
 
     CommandLine line;
     std::function<void()> changed;
+    std::string copy;  // as last read; it and its `edit` are only for the thread
+    std::optional<rejoin::ReplacedEdit> edit;
     std::mutex mutex;  // guards all that follows
     std::condition_variable asked;
     std::optional<std::uint64_t> wanted;

@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 
+#include "reconfig/rejoin/setup.h"
 #include "totemd/options.h"
 
 namespace totem::daemon {
@@ -16,6 +18,7 @@ class HostFacts {
     struct Facts {
         bool uses_cfsd = false;
         std::uint64_t removed_copy = 0;  // the version of a replaced edit whose copy is gone
+        std::optional<reconfig::rejoin::ReplacedEdit> replaced{};  // absent without a valid copy
         friend bool operator==(const Facts&, const Facts&) = default;
     };
 

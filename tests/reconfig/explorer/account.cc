@@ -83,6 +83,12 @@ void Account::account_rescues() {
     }
 }
 
+// A majority has had it by hand, so it is no longer one host's edit, nor one from outside.
+void Account::account_repeated_edit(unsigned node, FileNo number) {
+    state_.drafts = without(state_.drafts, bit(cores_->file(number).edit));
+    state_.witnesses = has(state_.service, node) ? Mask{0} : state_.witnesses;
+}
+
 void Account::account(unsigned node) {
     account_restore(node);
     Node& own = at(node);

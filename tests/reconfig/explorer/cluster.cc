@@ -117,6 +117,11 @@ void Cluster::edit(const Move& move) {
     }
 }
 
+void Cluster::repeat_edit(unsigned node, FileNo number) {
+    state_.drafts |= bit(cores_->file(number).edit);
+    restart(node, number);
+}
+
 void Cluster::install_on(Mask ring, FileNo number) {
     for (const unsigned member : each(ring)) {
         at(member).tree = site().installer == Installer::kNone ? FileNo{0} : number;
@@ -241,6 +246,8 @@ void Cluster::act(const Move& move) {
             at(move.node).tree = write({move.kind, move.node, 0, Move::Change::kDevice});
             at(move.node).file = at(move.node).tree;
             return stop(move.node);
+        case Move::Kind::kRepeatEdit:
+            return repeat_edit(move.node, cores_->replaced(at(each(move.others).front()).core));
         case Move::Kind::kCopy:
             at(move.node).tree = 0;
             return restart(move.node, at(each(move.others).front()).file);
@@ -365,19 +372,24 @@ bool Cluster::fetch(unsigned node) {
         return false;
     }
     const FileNo number = at(decision.about).file;
-    expect_safe(!has_draft(decision.about), "a draft travels");
+    const bool repeated = is_repeated_edit(*this, node, decision.about);
+    expect_safe(!has_draft(decision.about) || repeated, "a draft travels");
     expect_safe(decision.saves || cores_->descends(number, at(node).file) ||
                     is_twin_of(*cores_, at(node).file, number),
                 "an edit is replaced without a copy");
     expect_safe(quorum(node) != Quorum::kMajority || has(at(node).ring, decision.about) ||
-                    (has(state_.restored, node) && is_keeper(node)) ||
+                    (has(state_.restored, node) && is_keeper(node)) || repeated ||
                     may_yield(*this, node, decision.about) ||
                     may_be_overruled(*this, node, decision.about),
                 "a majority takes a file from outside");
     if (quorum(decision.about) == Quorum::kMajority) {
         state_.overridden = without(state_.overridden, bit(node));
     }
+    if (repeated) {
+        account_repeated_edit(node, number);
+    }
     at(node).tree = 0;
+    at(node).core = decision.reports_edit ? cores_->replace(at(node).core, number) : at(node).core;
     load(node, number);
     return true;
 }

@@ -30,6 +30,7 @@ class Cluster : public Account {
     void load(unsigned node, FileNo number);
     [[nodiscard]] FileNo write(const Move& move);
     void edit(const Move& move);
+    void repeat_edit(unsigned node, FileNo number);
     void install_on(Mask ring, FileNo number);
     void boot_late(unsigned node);
     void change_sleepers(unsigned node, Mask asleep);

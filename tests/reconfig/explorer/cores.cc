@@ -86,10 +86,14 @@ const Setup& Cores::setup(unsigned node, FileNo number) {
 }
 
 CoreNo Cores::number(Core wanted) {
+    const File& copy = file(wanted.replaced);
+    if (copy.version <= file(wanted.file).version || copy.has_votes_of(file(wanted.file))) {
+        wanted.replaced = 0;
+    }
     auto& alike =
         by_standing_[encode({NodeId{wanted.node}, 0, Query{0, 0, {}, wanted.own.standing()}})];
     for (const CoreNo known : alike) {
-        if (core(known).own == wanted.own) {
+        if (core(known).own == wanted.own && core(known).replaced == wanted.replaced) {
             return known;
         }
     }
@@ -102,8 +106,10 @@ CoreNo Cores::number(Core wanted) {
 CoreNo Cores::start(unsigned node, FileNo file, CoreNo before) {
     CoreNo& after = loads_[{before, file, node}];
     if (after == 0) {
-        after = number(
-            {{setup(node, file), before != 0 ? core(before).own.origin() : Origin{}}, node, file});
+        after = number({{setup(node, file), before != 0 ? core(before).own.origin() : Origin{}},
+                        node,
+                        file,
+                        before != 0 ? replaced(before) : FileNo{0}});
     }
     return after;
 }
@@ -124,6 +130,12 @@ CoreNo Cores::reload(CoreNo before, FileNo file) {
         after = number(std::move(next));
     }
     return after;
+}
+
+CoreNo Cores::replace(CoreNo before, FileNo file) {
+    Core next = core(reload(before, file));
+    next.replaced = core(before).file;
+    return number(std::move(next));
 }
 
 bool Cores::outwaits_late_port(unsigned node, FileNo file) {
@@ -163,7 +175,11 @@ Peers Cores::peers(const View& view, Mask nodes) const {
 // As Reconciler::step(), once all answers are there.
 Decision Cores::decide(const View& view) {
     Core next = core(view.core);
-    const Setup& own = setup(next.node, next.file);
+    Setup own = setup(next.node, next.file);
+    if (next.replaced != 0) {
+        const Standing copy = OwnFile(setup(next.node, next.replaced), {}).standing();
+        own.replaced = {copy.file, copy.votes_digest};
+    }
     const Peers heard = peers(view, file(next.file).listed());
     const Peers unlisted = peers(view, without(bit(site_.nodes) - 1U, file(next.file).listed()));
     RingState ring{view.quorum, view.device_votes, {}};
@@ -179,7 +195,9 @@ Decision Cores::decide(const View& view) {
     if (newer && newer->kind == Notice::Kind::kFetching) {
         newer->kind = site_.sealed ? newer->kind : Notice::Kind::kNotSealed;
         const Standing& donor = core(view.standings[raw(newer->node) - 1]).own.standing();
-        const Fetched fetched{{}, newer->version, {}, OwnFile(next.own).yield_to(donor)};
+        OwnFile after = next.own;
+        const Fetched fetched{{}, newer->version, {}, after.yield_to(donor)};
+        decision.reports_edit = after.origin().replaced != 0;
         decision.saves =
             plan_installation({own.text, own.version}, fetched) == Installation::kSaveAndReplace;
     }

@@ -66,6 +66,9 @@ struct File {
     [[nodiscard]] unsigned votes_of(Mask nodes) const;
     [[nodiscard]] unsigned device_votes() const;
     [[nodiscard]] unsigned expected() const { return votes_of(listed()) + device_votes(); }
+    [[nodiscard]] bool has_votes_of(const File& other) const {
+        return votes == other.votes && device_votes() == other.device_votes();
+    }
     // Even if the device does not vote for them.
     [[nodiscard]] bool is_majority(Mask nodes) const { return 2 * votes_of(nodes) > expected(); }
     // With the device left out of the sum.
@@ -95,7 +98,8 @@ struct Decision {
     std::optional<Notice::Kind> finding{};
     unsigned about = 0;  // the other node of the finding
     Remedy remedy{};
-    bool saves = false;  // a fetch keeps a lasting copy of the running file
+    bool saves = false;         // a fetch keeps a lasting copy of the running file
+    bool reports_edit = false;  // a fetch also notes that it has replaced an edit
     bool stays_out = false;
     bool gives_up_quorum = false;
 };
@@ -116,6 +120,10 @@ class Cores {
     // The same without the file totemd_origin.
     [[nodiscard]] CoreNo start_as_new(CoreNo before);
     [[nodiscard]] CoreNo reload(CoreNo before, FileNo file);
+    // The same by a fetch, which leaves a copy of the running file as a replaced edit.
+    [[nodiscard]] CoreNo replace(CoreNo before, FileNo file);
+    // That copy, for as long as it has a higher version and other votes than the node's file.
+    [[nodiscard]] FileNo replaced(CoreNo number) const { return core(number).replaced; }
     // Whether the node, after a boot, still has no quorum when a port opens almost 30 s late.
     [[nodiscard]] bool outwaits_late_port(unsigned node, FileNo file);
     [[nodiscard]] const Decision& step(const View& view);
@@ -130,6 +138,7 @@ class Cores {
         OwnFile own;
         unsigned node = 0;
         FileNo file = 0;
+        FileNo replaced = 0;
         std::uint32_t standing = 0;  // the first core with the same one
     };
 

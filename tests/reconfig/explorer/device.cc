@@ -72,7 +72,7 @@ File with_device_part(const Situation& now, const Move& move, File next) {
     const bool unaided = now.file(move.node).is_majority(now.at(move.node).ring);
     next.by_device = quorum == Quorum::kMajority && !unaided;
     next.committed = now.site().installer == Installer::kCfsd && quorum != Quorum::kNone &&
-                     (unaided || (changes && next.device == Device::kNone));
+                     (unaided || next.by_device || (changes && next.device == Device::kNone));
     return next;
 }
 

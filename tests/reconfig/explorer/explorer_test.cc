@@ -85,9 +85,10 @@ TEST(SleepExplorer, TwoNodesAndASpare) {
                     {.edits = 2, .moves = full() ? 8U : 5U, .nights = 1});
 }
 
-// Only the deep searches reach these. tests/e2e/long_stories_test.py plays them on daemons.
-void expect_allowed(const Site& site, const std::string& story) {
-    const Result result = replay(site, {.edits = 2, .nights = 1}, story);
+// Only the deep searches reach these. tests/e2e/long_stories_test.py plays them on daemons, and the
+// table of recipes the one with a device.
+void expect_allowed(const Site& site, const std::string& story, unsigned edits = 2) {
+    const Result result = replay(site, {.edits = edits, .nights = 1}, story);
     for (const auto& [property, broken] : result.stories) {
         ADD_FAILURE() << property << ": " << broken;
     }
@@ -108,6 +109,12 @@ TEST(LongStories, ANewNodeEditsTheFileThatAddedIt) {
     expect_allowed({.spare = true, .sleeps = true, .reserve = 1},
                    "cut off 1; override on 1; edit the entry of 3 on 1; start 3; override on 3; "
                    "edit the entry of 2 on 3; cut off 2");
+}
+TEST(LongStories, AHalfConfirmsTheFileThatAddsANode) {
+    expect_allowed({.spare = true, .device = Device::kFfsplit},
+                   "cut off 2; edit an option on 1; add 3 on 1; heal; stop 1; "
+                   "edit the entry of the device on 1 by hand; override on 1",
+                   3);
 }
 TEST(LongStories, AFurtherEditOfARescueIsForced) {
     const Site site{.spare = true, .installer = Installer::kOther, .sleeps = true, .reserve = 1};

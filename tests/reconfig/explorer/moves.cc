@@ -82,6 +82,22 @@ void add_restores(const Situation& now, std::uint8_t node, std::vector<Move>& fo
     }
 }
 
+// On a node that is off. Only for an edit by hand that no host has any more.
+void add_repetitions(const Situation& now, std::uint8_t node, std::vector<Move>& found) {
+    for (const unsigned other : each(without(now.running(), bit(node)))) {
+        const FileNo number = now.cores().replaced(now.at(other).core);
+        const File& edit = now.cores().file(number);
+        const auto has_it = [&](unsigned host) {
+            return now.cores().descends(now.at(host).file, number) ||
+                   now.cores().descends(now.at(host).tree, number);
+        };
+        if (edit.parent == now.at(node).file && has(edit.listed(), node) && edit.edit != 0 &&
+            !edit.committed && those(kEveryNode, has_it) == 0) {
+            found.push_back({kRepeatEdit, node, bit(other)});
+        }
+    }
+}
+
 // Nodes differ only in their ids and in Site::votes until one has slept, so the first edit of such
 // a story is always made on node 1. A device favours that node, so node 2 may begin too.
 void add_moves_of(const Situation& now, std::uint8_t node, const Bounds& bounds,
@@ -101,6 +117,9 @@ void add_moves_of(const Situation& now, std::uint8_t node, const Bounds& bounds,
         add_commands(now, node, found);
     } else if (may_edit && !stuck) {
         add_edits(now, {runs ? kEdit : kEditByHand, node}, found);
+    }
+    if (!runs) {
+        add_repetitions(now, node, found);
     }
     if (!runs && (now.is_keeper(node) || now.file(node).device != Device::kNone)) {
         found.push_back({kBootLate, node});  // any other node gains no quorum alone
@@ -148,7 +167,7 @@ std::string text(const Move& move) {
     const std::array<std::string, 5> changes{"an option", "own votes", "the entry of " + others,
                                              "all votes to 1", "the entry of the device"};
     const std::string edit = "edit " + changes[static_cast<unsigned>(move.change)] + " on " + node;
-    const std::array<std::string, 22> texts{
+    const std::array<std::string, 23> texts{
         others.empty() ? "heal" : "cut off " + others,
         "stop " + node,
         "start " + node,
@@ -170,7 +189,8 @@ std::string text(const Move& move) {
         "restore the file of " + node + " to a new disk",
         "add " + others + " on " + node,
         "remove the device on " + node,
-        "remove the device on " + node + ", which loses power"};
+        "remove the device on " + node + ", which loses power",
+        "repeat the edit of " + others + " on " + node};
     return texts[static_cast<unsigned>(move.kind)];
 }
 

@@ -33,6 +33,7 @@ struct Move {
         kJoin,         // a new machine is added, and starts
         kRemoveDevice,
         kRemoveDeviceAndDie,  // the power fails before totemd has loaded the file
+        kRepeatEdit,          // by hand, with the text that a fetch has replaced on `others`
     };
     enum class Change : std::uint8_t { kOptions, kVotes, kListing, kEqualVotes, kDevice };
     Kind kind{};

@@ -4,10 +4,6 @@ namespace reconfig::rejoin::explorer {
 
 namespace {
 
-bool have_same_votes(const File& one, const File& other) {
-    return one.votes == other.votes && one.device_votes() == other.device_votes();
-}
-
 bool can_settle(const Situation& now, unsigned edited, unsigned older) {
     const Mask both = now.at(edited).ring | now.at(older).ring;
     const auto exempts = [&](unsigned node) {
@@ -55,13 +51,22 @@ bool edits_only_votes(const Situation& now, unsigned node) {
     while (has(now.state().drafts, base->edit)) {
         base = &now.cores().file(base->parent);
     }
-    return base->listed() == now.file(node).listed() && !have_same_votes(*base, now.file(node));
+    return base->listed() == now.file(node).listed() && !base->has_votes_of(now.file(node));
 }
 
 bool may_be_overruled(const Situation& now, unsigned node, unsigned other) {
     return can_settle(now, node, other) && now.quorum(other) == Quorum::kMajority &&
            !now.cores().descends(now.state().lawful, now.at(node).file) &&
-           !have_same_votes(now.file(node), now.file(other));
+           !now.file(node).has_votes_of(now.file(other));
+}
+
+bool is_repeated_edit(const Situation& now, unsigned node, unsigned other) {
+    const FileNo number = now.cores().replaced(now.at(node).core);
+    const File& own = now.cores().file(number);
+    const Mask holders = bit(node) | (now.at(other).ring & now.with_file_of(other));
+    return own.version == now.file(other).version && own.has_votes_of(now.file(other)) &&
+           (number == now.at(other).file || now.quorum(node) == Quorum::kNone) &&
+           now.file(node).is_majority(holders);
 }
 
 bool has_two_quorate_rings(const Situation& now) {
@@ -71,7 +76,7 @@ bool has_two_quorate_rings(const Situation& now) {
     return those(quorate, [&](unsigned older) {
                const Mask others = without(quorate & now.in_reach_of(older), now.at(older).ring);
                return those(others, [&](unsigned edited) {
-                          return !have_same_votes(now.file(older), now.file(edited)) &&
+                          return !now.file(older).has_votes_of(now.file(edited)) &&
                                  is_older(now, older, edited) && can_settle(now, edited, older);
                       }) != 0;
            }) != 0;

@@ -12,5 +12,7 @@ namespace reconfig::rejoin::explorer {
 [[nodiscard]] bool may_be_overruled(const Situation& now, unsigned node, unsigned other);
 // Whether two sealed rings hear and list each other, and both have quorum without an excuse.
 [[nodiscard]] bool has_two_quorate_rings(const Situation& now);
+// Whether `other` runs the edit that `node` has had and lost, and a majority has thus had it.
+[[nodiscard]] bool is_repeated_edit(const Situation& now, unsigned node, unsigned other);
 
 }  // namespace reconfig::rejoin::explorer

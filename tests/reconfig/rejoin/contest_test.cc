@@ -95,6 +95,23 @@ TEST_F(TwoRings, AMajorityThatHasWorkedAllAlongKeepsItsFile) {
     heal();
     expect_all_run(file(1));
     EXPECT_TRUE(hosts[3].fetched.at(0).replaces_rival);
+    EXPECT_EQ(core(3).origin().replaced, 2U);
+}
+
+TEST_F(TwoRings, ARescueThatLosesToAHigherVersionIsReportedToo) {
+    rescue_3();
+    load({1, 2}, file(5));
+    run(1s);
+    heal();
+    expect_all_run(file(5));
+    EXPECT_EQ(core(3).origin().replaced, 2U);
+}
+
+TEST_F(TwoRings, AnOutdatedFileIsNotReported) {
+    change_without_3(file(2));
+    heal();
+    expect_all_run(file(2));
+    EXPECT_EQ(core(3).origin().replaced, 0U);
 }
 
 TEST_F(TwoRings, SoDoesOneThatHasConfirmedAnotherFile) {
@@ -155,6 +172,100 @@ TEST_F(TwoRings, ANodeThatHasMissedAnEditWithoutANewVersionJoins) {
     start(3, file(1));
     heal();
     EXPECT_TRUE(merge(1, 3));
+}
+
+// The administrator edits each host's file and restarts it, beginning with node 3.
+class InTurn : public TwoRings {
+  public:
+    // Node 3 loses its edit to the others. Then node 2 starts with `second`.
+    void edit_3_and_2(const rejoin::Setup& second) {
+        rescue_3();
+        heal();
+        ASSERT_EQ(version(3), core(1).setup().version);
+        start(2, second);
+        ring({1, 3}, Quorum::kMajority);
+        run(6s);
+    }
+};
+
+rejoin::Setup untidy(rejoin::Setup setup) {
+    setup.text += "\n";
+    return setup;
+}
+
+TEST_F(InTurn, TheFirstNodeTakesItsEditBackFromTheSecond) {
+    edit_3_and_2(heavy_3(2));
+    EXPECT_EQ(version(3), 2U);
+    EXPECT_TRUE(merge(2, 3));
+    ring({1, 2, 3}, Quorum::kMajority);
+    run(2s);
+    EXPECT_TRUE(core(1).standing().is_confirmed() && version(1) == 2);
+    EXPECT_EQ(core(3).origin().replaced, 0U);
+}
+
+TEST_F(InTurn, AlsoAfterARebootAndWithoutQuorum) {
+    rescue_3();
+    heal();
+    hosts[1].core.reset();
+    start(3, file(1));
+    start(2, heavy_3(2));
+    run(6s);
+    EXPECT_EQ(version(3), 2U);
+}
+
+TEST_F(InTurn, AMajorityTakesNoOtherTextWithThoseVotes) {
+    edit_3_and_2(untidy(heavy_3(2)));
+    EXPECT_EQ(version(3), 1U);
+    hosts[1].core.reset();
+    ring({3}, Quorum::kNone);
+    run(6s);
+    EXPECT_EQ(core(3).setup().text, untidy(heavy_3(2)).text);
+}
+
+TEST_F(InTurn, AnotherEditWithThatVersionStaysADraft) {
+    rejoin::Setup other = file(2, {1, 2, 3}, "two votes");
+    other.nodes.front().votes = 2;
+    edit_3_and_2(other);
+    ring({1, 3}, Quorum::kNone);
+    run(6s);
+    EXPECT_EQ(version(3), 1U);
+    EXPECT_EQ(problem(2).kind, Kind::kRival);
+}
+
+TEST_F(InTurn, ARingWithoutASealKeepsItsFile) {
+    rescue_3();
+    heal();
+    rejoin::Setup plain = file(1);
+    plain.sealed = false;
+    load({3}, plain);
+    start(2, heavy_3(2));
+    ring({1, 3}, Quorum::kMajority);
+    run(6s);
+    EXPECT_FALSE(core(3).is_outdated());
+}
+
+TEST_F(InTurn, TwoOfFiveNodesAreTooFew) {
+    const Ids all{1, 2, 3, 4, 5};
+    load({1, 2, 3}, file(2, all));
+    start(4, file(2, all));
+    start(5, file(2, all));
+    ring(all, Quorum::kMajority);
+    run(2s);
+    rejoin::Setup edited = file(3, all, "five votes");
+    edited.nodes.front().votes = 5;
+    start(1, edited);
+    ring({1}, Quorum::kMajority);
+    ring({2, 3, 4, 5}, Quorum::kMajority);
+    run(6s);
+    start(2, edited);
+    ring({1, 3, 4, 5}, Quorum::kMajority);
+    run(6s);
+    EXPECT_EQ(version(1), 2U);
+    start(3, edited);
+    ring({2, 3}, Quorum::kNone);
+    ring({1, 4, 5}, Quorum::kMajority);
+    run(6s);
+    EXPECT_EQ(version(1), 3U);
 }
 
 }  // namespace

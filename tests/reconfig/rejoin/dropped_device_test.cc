@@ -70,6 +70,47 @@ class DroppedDevice : public Rejoin {
     }
 };
 
+TEST_F(DroppedDevice, AHalfThatAddsANodeConfirmsThatOnlyWithTheDevicesVote) {
+    for (const bool votes : {false, true}) {
+        found({1, 2});
+        cut = 2;
+        ring({2}, Quorum::kNone);
+        ring({1}, Quorum::kMajority);
+        run(4s);
+        rejoin::Setup grown = with_device(2, {1, 2, 3});
+        grown.device_votes = 1;
+        load({1}, grown);
+        hosts[1].device_votes = votes;
+        ring({1}, Quorum::kNone);
+        run(1s);
+        EXPECT_EQ(core(1).standing().is_confirmed(), votes);
+        heal();
+        EXPECT_EQ(version(2), votes ? 2U : 1U);
+    }
+}
+
+TEST_F(DroppedDevice, TheCommandKeepsTheNewNodeIfTheDeviceHasChangedSides) {
+    found({1, 2});
+    hosts[2].core.reset();
+    cut = 2;
+    ring({1}, Quorum::kMajority);
+    run(4s);
+    rejoin::Setup grown = with_device(2, {1, 2, 3});
+    grown.device_votes = 1;
+    hosts[1].device_votes = true;
+    load({1}, grown);
+    run(1s);
+    start(1, grown);
+    start(3, grown);
+    ring({1, 3}, Quorum::kNone);
+    stale_node_gets_the_vote();
+    heal();
+    for (const std::uint32_t id : {1U, 2U, 3U}) {
+        EXPECT_EQ(problem(id).remedy.action, Action::kCopy) << id;
+        EXPECT_EQ(problem(id).remedy.on, NodeId{2}) << id;
+    }
+}
+
 TEST_F(DroppedDevice, TheStaleNodeTakesTheFileBeforeEitherHasQuorum) {
     found({1, 2});
     survivor_loads({file(2, {1, 2})});

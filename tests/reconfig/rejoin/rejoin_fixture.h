@@ -48,8 +48,10 @@ struct Host {
     std::unique_ptr<Reconciler> core;  // null: off
     std::optional<Confirmed> record;
     std::string origin;
+    std::optional<ReplacedEdit> replaced;
     Ids ring;
     Quorum quorum = Quorum::kNone;
+    bool device_votes = false;
     bool installs = true;
     bool expects_more = false;
     bool resets_expected = false;  // in the last step
@@ -72,6 +74,7 @@ class Rejoin : public ::testing::Test {
     void start(std::uint32_t id, rejoin::Setup setup) {
         Host& host = hosts[id];
         setup.self = NodeId{id};
+        setup.replaced = host.replaced;
         files[setup.text] = setup;
         host.core = std::make_unique<Reconciler>(
             setup, decode_origin(host.origin, host.record).value_or(Origin{host.record}),
@@ -83,6 +86,7 @@ class Rejoin : public ::testing::Test {
         files[setup.text] = setup;
         for (const std::uint32_t id : ids) {
             setup.self = NodeId{id};
+            setup.replaced = hosts[id].replaced;
             core(id).reconfigure(setup);
         }
     }
@@ -135,7 +139,7 @@ class Rejoin : public ::testing::Test {
         if (!host.core) {
             return;
         }
-        RingState state{host.quorum, false, {}, host.expects_more};
+        RingState state{host.quorum, host.device_votes, {}, host.expects_more};
         for (const std::uint32_t member : host.ring) {
             state.members.push_back({NodeId{member}, version(member)});
         }
@@ -152,6 +156,9 @@ class Rejoin : public ::testing::Test {
         host.origin = encode(origin);
         if (out.fetched) {
             host.fetched.push_back(*out.fetched);
+            if (const Standing& own = host.core->standing(); origin.replaced == own.file.version) {
+                host.replaced = {own.file, own.votes_digest};
+            }
             host.installs ? load({id}, files.at(out.fetched->text)) : host.core->on_refused();
         }
     }
