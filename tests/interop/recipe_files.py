@@ -33,6 +33,13 @@ def former_disk(node, others, raise_version):
             scribble(node), shut_down(node), copy(1, node), mend(), boot(node)]
 
 
+def only_locks(nodes, more=()):
+    """HA is off. Node 1 takes locks, while the last node deletes its folder in local mode."""
+    return [work(1, watch=False), sh(nodes, "systemctl stop pve-ha-lrm"), local_mode(nodes[-1]), pause(10),
+            sh(1, "mkdir -p /etc/pve/priv/lock; cd /etc/pve/priv/lock; for i in $(seq 20); do mkdir $i; done"),
+            sh(nodes[-1], "rm -r /etc/pve/nodes/node1"), list(more), restart(nodes[-1]), pause(20)]
+
+
 NEW_VERSION = edit(1, SHARED, raise_version=3)
 RECREATED = [NEW_VERSION, off(2), work(1), cut([2], [1, QNETD]),
              cluster_of_its_own(2, 1, without_node(1), without_device(), raise_version=-3)]
@@ -61,6 +68,13 @@ ROWS = [
     Row("local_mode_lingers_beside_working_half", PAIR, [local_mode(2), work(1), scribble(2), reboot(2)], heals=True),
     Row("local_mode_lingers_beside_restarted_majority", THREE,
         [local_mode(3), work(1), scribble(3), shut_down(1, 2, 3), boot(1, 2, 3)], heals=True, mixed=(1, 3)),
+    Row("local_mode_beside_majority_with_only_locks", THREE, only_locks([1, 2, 3]), heals=True, mixed=(1, 2, 3)),
+    Row("local_mode_writes_more_than_majority_with_only_locks", THREE, only_locks([1, 2, 3], [scribble(3)]),
+        heals=True, mixed=(1, 3)),
+    Row("local_mode_beside_half_with_only_locks", PAIR, only_locks([1, 2]), heals=True),
+    Row("survivor_leaves_local_mode_after_idle_nodes_boot", THREE,
+        [sh([2, 3], "systemctl disable pve-ha-lrm"), off(2, 3), local_mode(1), work(1, watch=False), boot(2, 3),
+         pause(15), restart(1), pause(20)], heals=True),
     Row("separated_node_gets_file_and_key", THREE,
         [work(1, 2), separate(3), scribble(3), copy(1, 3), restart(3)], heals=True, mixed=(1, 3)),
     Row("separated_node_of_two_gets_file_and_key", TWO,

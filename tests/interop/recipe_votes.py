@@ -2,8 +2,9 @@
 
 from recipe_lab import QNETD
 from recipe_steps import (FOUR, HOST, PAIR, SHARED, THREE, TWO, Layout, Row, boot, boot_late, by_stack, copy, cut,
-                          delnode, edit, expected, mend, off, option, pause, reboot, reload, restart, scribble, settle,
-                          sh, shut_down, votes, without, without_device, without_node, work, writable)
+                          delnode, edit, expected, mend, off, option, pause, reboot, reload, replace, restart, scribble,
+                          settle, sh, shut_down, step, votes, with_node, without, without_device, without_node, work,
+                          writable)
 
 
 def rescues(name, layout, others, rescue, ways=("later", "together", "first", "port_late"), **marks):
@@ -37,6 +38,17 @@ def roll_out(nodes, *changes):
     return [edit(nodes, HOST, *changes), [[restart(node), pause(10)] for node in nodes]]
 
 
+def restart_in_turn(*nodes):
+    return [[sh(node, "systemctl stop corosync-qdevice"), restart(node), pause(10), writable(node)] for node in nodes]
+
+
+@step
+def if_warned(lab, node, remedy):
+    """The administrator acts only if `pvecm explain` says that the node's own file was replaced."""
+    if "has replaced a file" in lab.attempt(node, "sh", "-c", "pvecm explain")[1]:
+        remedy(lab)
+
+
 def heavy_node_dies(give_votes, take_votes):
     """Node 1 is a majority alone, writes much while the others are off, and dies. They go on without its votes."""
     return [give_votes, shut_down(2, 3), scribble(1), off(1), boot(2, 3), pause(10), expected(2, 2), take_votes,
@@ -46,6 +58,7 @@ def heavy_node_dies(give_votes, take_votes):
 BY_HAND = heavy_node_dies([edit(1, SHARED, votes(1, 2)), edit(1, SHARED, votes(1, 3))], edit(2, SHARED, votes(1, 1)))
 SLEEP = by_stack(sh(1, "pvecm sleep node3 -yes; pvecm sleep node2 -yes"), edit(1, SHARED, votes(1, 4)))
 KEEPER = heavy_node_dies(SLEEP, edit(2, SHARED, votes(1, 1)))
+VOTE_FOR_DEVICE = edit([1, 2], HOST, without_device(), votes(1, 2))
 
 ROWS = [
     # The only survivor is rescued.
@@ -84,6 +97,27 @@ ROWS = [
         heals=True),
     Row("cut_off_node_removes_device_and_later_dies", PAIR,
         [cut([2], [1, QNETD]), work(1), remove_device(2), writable(2), mend(), settle(), off(2)], heals=True),
+
+    # Each host's file is edited, and the nodes restart in turn. In the end, node 1 needs its new votes.
+    Row("votes_raised_on_each_host", THREE,
+        [work(1, 2, 3), edit([1, 2, 3], HOST, votes(1, 3)), restart_in_turn(1, 2, 3), settle(), off(2, 3)], heals=True),
+    Row("pair_device_deleted_on_each_host", PAIR,
+        [work(1, 2), VOTE_FOR_DEVICE, restart_in_turn(1, 2), settle(), off(2)], heals=True),
+    Row("pair_device_deleted_on_each_host_untidily", PAIR,
+        [work(1, 2), VOTE_FOR_DEVICE, edit(2, HOST, replace(r"quorum \{\n", r"\g<0>\n"), raise_version=0),
+         restart_in_turn(1, 2), settle(), off(2)], heals=True),
+    Row("two_hosts_get_different_edits_of_one_version", THREE,
+        [work(3), edit(1, HOST, votes(1, 3)), edit(2, HOST, votes(2, 2)), restart_in_turn(1), restart(2), pause(20),
+         off(2)], heals=True),
+    Row("replaced_votes_are_raised_again", THREE,
+        [off(2, 3), RAISE_VOTES, work(1), shut_down(1), boot(2, 3), writable(2, 3), boot(1), settle(),
+         if_warned(1, edit(1, SHARED, votes(1, 3), raise_version=2)), off(2, 3)], heals=True),
+
+    # A node joins as by the web interface, which knows nothing of the device. On the peer, node 2 keeps its old file,
+    # and disturbs the ring until it is switched off.
+    Row("node_joins_half_of_pair", Layout(2, device="ffsplit", spare=1),
+        [cut([2], [1, 3]), work(1), edit(1, SHARED, with_node(3)), copy(1, 3), boot(3), mend(), pause(60),
+         by_stack([], off(2))], heals=True),
 
     # Expected votes and reloads.
     Row("expected_votes_written_while_node_is_away", FOUR,
