@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
-#include <cstdlib>
 #include <filesystem>
 #include <sys/mount.h>
 #include <sys/random.h>
@@ -21,11 +20,14 @@
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/mount_guard.h"
 #include "cfs/daemon/precedence.h"
+#include "cfs/daemon/ring_start.h"
+#include "cfs/daemon/systemd_watchdog.h"
 #include "cfs/fuse/view_text.h"
 #include "health/repeats.h"
 #include "totem/host/example_config.h"
 #include "totem/host/thread_shortage.h"
 #include "totem/process/read_file.h"
+#include "totem/process/wait_until.h"
 
 namespace cfs {
 
@@ -41,6 +43,7 @@ constexpr std::chrono::milliseconds kStoreAtLeast{300};
 constexpr std::chrono::milliseconds kExportLonger{550};
 constexpr std::chrono::seconds kEndAtMost{2};  // whatever hangs then, even the log
 constexpr std::chrono::seconds kFetchAtMost{5};
+constexpr std::chrono::seconds kRepairAtMost{10};
 constexpr std::chrono::milliseconds kLook{250};
 constexpr std::chrono::milliseconds kGlance{10};  // while everything is opened
 
@@ -49,13 +52,6 @@ Life random_life() {
     while (::getrandom(&number, sizeof number, 0) != sizeof number) {
     }
     return Life{number};
-}
-
-// In microseconds, as systemd asks; none: it does not.
-std::optional<std::chrono::microseconds> watchdog_interval() {
-    const char* text = std::getenv("WATCHDOG_USEC");  // NOLINT(concurrency-mt-unsafe)
-    const long long value = text == nullptr ? 0 : std::atoll(text);  // NOLINT(cert-err34-c)
-    return value > 0 ? std::optional(std::chrono::microseconds(value)) : std::nullopt;
 }
 
 sigset_t our_signals() {
@@ -165,26 +161,35 @@ std::optional<Failure> Daemon::open_all() {
     loaded_.reset();
     history_->start();
     control_->start(*store_);
-    wait_for_files();
-    serve_files();
+    wait_until_ready();
     return std::nullopt;
 }
 
-// For a while only: the ring daemon may be ordered after this start.
-void Daemon::wait_for_files() {
-    const auto deadline = steady_clock::now() + kFetchAtMost;
-    while (files_lost_ && !published_->status().in_sync && !stopping_ && !failed_) {
-        if (steady_clock::now() >= deadline) {
-            store_alerts_.files_missing(line_);
-            return;
-        }
-        std::this_thread::sleep_for(kGlance);
-    }
+// A ring daemon that does not run yet waits for this start. It brings no files meanwhile, and needs
+// its corosync.conf afterwards.
+void Daemon::wait_until_ready() {
+    fetch_by_ = steady_clock::now() + kFetchAtMost;
+    const bool ring_runs = ring_daemon_runs(line_);
+    const auto is_ready = [&] {
+        serve_files();
+        return stopping_ || failed_ || local_ ||
+               (ring_runs ? !files_lost_
+                          : !host_config_awaits_repair(line_, *published_->snapshot()));
+    };
+    static_cast<void>(
+        totem::process::wait_until(is_ready, ring_runs ? kFetchAtMost : kRepairAtMost));
 }
 
 // Starts all that shows the files, once they are there.
 void Daemon::serve_files() {
-    if (api_ || (files_lost_ && !published_->status().in_sync)) {
+    if (api_) {
+        return;
+    }
+    if (files_lost_ && !published_->status().in_sync) {
+        if (steady_clock::now() >= fetch_by_) {
+            fetch_by_ = Deadline::max();
+            store_alerts_.files_missing(line_);
+        }
         return;
     }
     files_lost_ = false;
@@ -378,12 +383,13 @@ int Daemon::run() {
     const sigset_t signals = our_signals();
     const timespec look{0, std::chrono::nanoseconds(kLook).count()};
     health::Stalls stalls;
+    SystemdWatchdog watchdog;
     for (bool warned = false; !stopping_ && !failed_;) {
         const int signal = ::sigtimedwait(&signals, nullptr, &look);
         if (signal > 0) {
             on_signal(signal);
         }
-        feed_watchdog();
+        watchdog.feed(group_->rounds());
         mount_->watch();
         if (stalls.on_progress(clock_now(), group_->rounds())) {
             published_->alerts().raise({Alerts::Cause::kFilesHung, "repeated"},
@@ -413,21 +419,6 @@ void Daemon::begin_to_stop() {
         totem::process::end_within(kEndAtMost, kExitStuck);
         leave_at_ = steady_clock::now() + kLeaveAtMost;
         stopping_ = true;
-    }
-}
-
-// The service manager hears of us while the group's thread goes round.
-void Daemon::feed_watchdog() {
-    static const auto interval = watchdog_interval();
-    const auto now = steady_clock::now();
-    if (!interval || now - rounds_seen_at_ < *interval / 3) {
-        return;
-    }
-    const std::uint64_t rounds = group_->rounds();
-    if (rounds != rounds_seen_) {
-        rounds_seen_ = rounds;
-        rounds_seen_at_ = now;
-        totem::process::notify_systemd("WATCHDOG=1\n");
     }
 }
 

@@ -58,7 +58,7 @@ class Daemon {
     [[nodiscard]] std::optional<totem::process::Failure> lock();
     [[nodiscard]] std::optional<totem::process::Failure> meet_pmxcfs();
     [[nodiscard]] std::optional<totem::process::Failure> open_store();
-    void wait_for_files();
+    void wait_until_ready();
     void serve_files();
     void decide_mode();
     void warn_of_dangling_links();
@@ -69,7 +69,6 @@ class Daemon {
     void start_host_files();
     void on_signal(int signal);
     void begin_to_stop();
-    void feed_watchdog();
     [[nodiscard]] int stop();
     [[noreturn]] void leave_behind(const std::vector<std::string>& stuck, int status = kExitStuck);
     void fail(const std::string& why);
@@ -91,6 +90,7 @@ class Daemon {
     std::optional<WebAccess> web_access_;
     std::unique_ptr<Mount> mount_;
     std::atomic<bool> files_lost_{false};  // with the database; nothing shows the empty tree
+    Deadline fetch_by_;                    // then their lack is reported, once
     std::unique_ptr<ApiThread> api_;
     std::unique_ptr<HistoryThread> history_;
     std::unique_ptr<ControlThread> control_;  // the next two threads call it, so it outlives them
@@ -99,8 +99,6 @@ class Daemon {
     std::optional<LocalConfig> local_config_;
     std::optional<LiveExport> config_db_;
     PollingThread host_files_;
-    std::uint64_t rounds_seen_ = 0;
-    std::chrono::steady_clock::time_point rounds_seen_at_{};
     std::atomic<bool> failed_{false};
     std::atomic<const char*> opening_{""};  // what is under way
     std::atomic<bool> stopping_{false};
