@@ -12,12 +12,14 @@ foreach(unit totemd cfsd cfsd-backlog wait-quorum quorate-notify quorate-wake)
 endforeach()
 install(FILES packaging/systemd/quorum.target packaging/systemd/quorate-suspend.service
     DESTINATION ${QUORATE_UNIT_DIR})
+install(FILES packaging/systemd/before-ring.conf DESTINATION ${QUORATE_UNIT_DIR}/cfsd.service.d)
 install(FILES packaging/completion/pvecm packaging/completion/totem-sim
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(FILES packaging/prometheus/quorate.rules.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/quorate/prometheus)
 install(TARGETS totemd cfsd totemctl RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(TARGETS pvecm totem-sim RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-install(PROGRAMS packaging/scripts/start-skipped-ring DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/quorate)
+install(PROGRAMS packaging/scripts/start-skipped-ring packaging/scripts/wait-for-files
+    DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/quorate)
 # Where the daemons look, whatever the prefix is; made here, as the configuration is copied into the
 # first before anything has run.
 install(DIRECTORY DESTINATION /etc/corosync)

@@ -16,6 +16,8 @@ serve_with_pmxcfs() {
 # This also starts the ring daemon, which a cluster of cfsd may have stopped because of pmxcfs.
 serve_with_cfsd() {
     release_pmxcfs && systemctl daemon-reload || return
+    local check=/usr/libexec/quorate/avoid-ordering-cycle # which releases up to 0.11.0 neither have nor need
+    [[ ! -e $check ]] || $check || return
     systemctl reset-failed corosync cfsd 2>/dev/null
     systemctl --quiet enable --now cfsd
 }

@@ -129,7 +129,10 @@ exchange_package() { # exchange_package TARGET
         echo "apt would also remove ${lost//$'\n'/, }"
         return 1
     fi
-    said=$(apt_install "$1" --fix-broken | { tee -a "$log" 2>/dev/null || true; }) && return
+    if said=$(apt_install "$1" --fix-broken | { tee -a "$log" 2>/dev/null || true; }); then
+        grep '^WARNING: cfsd should start before' <<<"$said"
+        return 0
+    fi
     # The package's advice is for an installation by hand.
     grep -vE -e '^(\(?Reading|Building|Get:|Selecting|Preparing|Unpacking|Processing|Setting up lib)' \
         -e '^(Fix that and run|pmxcfs goes on serving|If the other nodes run cfsd)' <<<"$said" | tail -n 12
