@@ -145,6 +145,7 @@ def long_labs(tests: list[Test], short: list[Case], full: list[Case]) -> Iterato
     for (file, name), cases in groups.items():
         short_name = Path(file).name.removesuffix("_test.py")
         needs = older if any(case.starts_a_release for case in cases) else []
+        needs = needs[-1:] if short_name == "recipe" else needs  # a mixed row has a node of the last release
         places = {"daemons": (FULL, needs)}
         if short_name in PACKAGE_TESTS:
             places = {f"packages/{suite}": (
