@@ -81,7 +81,7 @@ void check_silent_daemons(const Facts& facts, Findings& found) {
     if (!waiting.empty()) {
         found.push_back({.cause = Cause::kDeviceNoVote, .nodes = waiting, .variant = "waiting"});
     } else if (!silent.empty() && !device_awaits_pause(facts)) {
-        found.push_back({.cause = Cause::kDeviceNoVote, .nodes = silent, .variant = "silent"});
+        found.push_back({.cause = Cause::kDeviceDown, .nodes = silent, .variant = "silent"});
     }
 }
 

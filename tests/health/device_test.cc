@@ -174,8 +174,8 @@ TEST(DeviceAdvice, ADaemonThatWaitsForQnetdIsNeitherRestartedNorRemoved) {
 TEST(DeviceAdvice, AnotherMembersSilentDaemonIsRestartedOnlyIfItDoesNotAnswer) {
     Facts facts = with_ffsplit(2);
     facts.nodes[1].device = Device::kSilent;
-    EXPECT_EQ(problems_of(facts), "qdevice_no_vote/silent 2: 2 systemctl restart corosync-qdevice");
-    EXPECT_TRUE(problem_of(Cause::kDeviceNoVote, "silent").condition.starts_with("Only if"));
+    EXPECT_EQ(problems_of(facts), "qdevice_down/silent 2: 2 systemctl restart corosync-qdevice");
+    EXPECT_TRUE(problem_of(Cause::kDeviceDown, "silent").condition.starts_with("Only if"));
     facts = with_ffsplit(3);
     facts.nodes[1].device = Device::kSilent;
     EXPECT_EQ(problems_of(facts), "qdevice_down/odd 2: 1 pvecm qdevice repair");

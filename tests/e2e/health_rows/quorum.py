@@ -85,7 +85,7 @@ def qdevice_is_stopped(t):
     t.systemctl(2, "stop", "corosync-qdevice")
 
 
-@row({2: "qdevice_down", 1: "qdevice_no_vote/silent"}, count=2, spare=1)
+@row({2: "qdevice_down", 1: "qdevice_down/silent"}, count=2, spare=1)
 def qdevice_is_frozen(t):
     add_device(t)
     t.lab.shell(2, "kill -STOP $(cat /run/corosync-qdevice/corosync-qdevice.pid)")
