@@ -10,6 +10,18 @@
 
 namespace totemctl::health {
 
+namespace {
+
+constexpr int kToolNotStarted = 127;
+
+std::optional<totem::process::Probe::Outcome> device_status_by(const char* program) {
+    constexpr std::chrono::seconds kStatusTimeout{2};
+    totem::process::Probe tool(std::vector<std::string>{program, "-sv"});
+    return tool.wait(under_load(kStatusTimeout));
+}
+
+}  // namespace
+
 ::health::Device device_of(const Member& member) {
     if ((member.flags & kDeviceRegistered) == 0) {
         return ::health::Device::kDown;
@@ -22,8 +34,7 @@ namespace totemctl::health {
 }
 
 ::health::Device device_by_status(const std::optional<totem::process::Probe::Outcome>& status) {
-    constexpr int kNotStarted = 127;
-    if (status && status->status == kNotStarted) {
+    if (status && status->status == kToolNotStarted) {
         return ::health::Device::kSilent;
     }
     if (!status || status->status != 0) {
@@ -35,9 +46,12 @@ namespace totemctl::health {
 }
 
 ::health::Device ask_silent_device() {
-    constexpr std::chrono::seconds kStatusTimeout{2};
-    totem::process::Probe tool(std::vector<std::string>{"corosync-qdevice-tool", "-sv"});
-    return device_by_status(tool.wait(under_load(kStatusTimeout)));
+    auto status = device_status_by("corosync-qdevice-tool");
+    // The PATH of cron, and of su without a dash, lacks /usr/sbin.
+    if (status && status->status == kToolNotStarted) {
+        status = device_status_by("/usr/sbin/corosync-qdevice-tool");
+    }
+    return device_by_status(status);
 }
 
 void probe_own_device(::health::Facts& facts) {
