@@ -12,6 +12,8 @@ namespace pvecm {
 
 namespace {
 
+constexpr std::string_view kNeverRestored = "/corosync.conf";
+
 // Empty, or why not. A file that was missing is not replaced if it has appeared meanwhile.
 std::string write_saved(FileWriter& writer, const std::string& path, const SavedFile& saved,
                         const RestoreOptions& options) {
@@ -66,7 +68,7 @@ RestoreResult restore_file(FileWriter& writer, const SavedFile& saved,
     if (writer.copies() ? removal : saved.current == SavedFile::kSame) {
         return {"unchanged"};
     }
-    if (!writer.copies() && path == "/corosync.conf") {
+    if (!writer.copies() && path == kNeverRestored) {
         return {"skipped", "its version is outdated: copy it with -to, and repeat the edit"};
     }
     if (replaces && !options.force) {
@@ -107,13 +109,15 @@ std::vector<RestoreResult> restore_files(const Context& context, FileWriter& wri
 }
 
 std::string replacement_question(const std::vector<SavedFile>& files) {
-    const auto deletions = std::ranges::count(files, SavedFile::kPresent, &SavedFile::current);
+    const auto deletions = std::ranges::count_if(files, [](const SavedFile& saved) {
+        return saved.current == SavedFile::kPresent && saved.file.path != kNeverRestored;
+    });
     if (deletions == 0) {
         return "Replace these current files?";
     }
     const auto created = guests_among(files, SavedFile::kMissing);
     std::string deleted;
-    std::string moved;
+    std::string moved;  // or deleted, if the other side gave the free id to a new guest
     for (const auto& [id, node] : guests_among(files, SavedFile::kPresent)) {
         const auto target = created.find(id);
         std::string& list = target == created.end() ? deleted : moved;
@@ -122,7 +126,9 @@ std::string replacement_question(const std::vector<SavedFile>& files) {
     }
     return "Files and directories that would be deleted: " + std::to_string(deletions) + '\n' +
            (deleted.empty() ? "" : "Guests that would be deleted: " + deleted + '\n') +
-           (moved.empty() ? "" : "Guests that would move: " + moved + '\n') +
+           (moved.empty() ? ""
+                          : "Guests that would move, or be replaced by another with their id: " +
+                                moved + '\n') +
            "Replace or delete these current files?";
 }
 

@@ -150,7 +150,7 @@ class Restore(ServiceTest):
         self.assertRegex(self.pvecm(3, "conflict", "show"),
                          r"The last verdict kept the files of node[12]: .* \(rule in-service\)\.\n")
         self.assertRegex(self.pvecm(3, "conflict", "restore", "-all", status=255),
-                         r"(?s)nodes/c/lxc/100.conf.*would be deleted: \d+\nGuests that would move: 102 from a to b\n")
+                         r"(?s)nodes/c/lxc/100.conf.*be deleted: \d+\nGuests that would move, .*: 102 from a to b\n")
         self.assertEqual(self.saved_files(3)["nodes/a/lxc/100.conf"], "ab")
         self.pvecm(3, "conflict", "restore", "-all", "-force")
         self.assertEqual(sorted(self.lab.run(3, "env", "-C", MOUNT, "grep", "-r", ".", "d", "f", "nodes").split()), [

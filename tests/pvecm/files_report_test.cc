@@ -48,6 +48,7 @@ TEST(FilesReport, EscapesControlCharactersInNames) {
 TEST(RestoreFiles, TheQuestionCountsDeletionsAndNamesGuests) {
     std::vector<SavedFile> files{{{"/nodes/a/lxc/100.conf", "file"}, SavedFile::kDiffers},
                                  {{"/nodes/c/lxc/102.conf", "file"}, SavedFile::kMissing},
+                                 {{"/corosync.conf", "removed"}, SavedFile::kPresent},
                                  {{"/nodes/b/lxc/103.conf", "removed"}, SavedFile::kSame}};
     EXPECT_EQ(pvecm::replacement_question(files), "Replace these current files?");
     for (const char* path : {"/nodes/b", "/nodes/b/lxc/102.conf", "/nodes/b/qemu-server/101.conf",
@@ -57,7 +58,7 @@ TEST(RestoreFiles, TheQuestionCountsDeletionsAndNamesGuests) {
     EXPECT_EQ(pvecm::replacement_question(files),
               "Files and directories that would be deleted: 6\n"
               "Guests that would be deleted: 99 on d, 101 on b\n"
-              "Guests that would move: 102 from b to c\n"
+              "Guests that would move, or be replaced by another with their id: 102 from b to c\n"
               "Replace or delete these current files?");
 }
 
