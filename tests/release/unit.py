@@ -90,7 +90,7 @@ def run(unit: Unit, commit: str) -> Result:
     failed = before.failed_cases.split(",")
     only_failed = repeats and set(failed) <= set(unit.cases)
     log = file_of(unit.name, ".repeated.log" if repeats else ".log")
-    if unit.is_lab:
+    if unit.is_lab and not os.environ.get("CTEST_PARALLEL_LEVEL"):
         admission.wait_for_room(FOLDER / "admission")
     began = time.monotonic()
     status = execute(unit, failed if only_failed else unit.cases, log)
