@@ -355,7 +355,9 @@ bool OwnFile::yield_to(const Standing& donor) {
     const bool rescue =
         is_forked_from(own_, donor) &&
         std::ranges::any_of(own_.members, [this](NodeId node) { return follows_own_rescue(node); });
-    if (rolled_back_ || rescue || own_.file.version >= donor.file.version) {
+    // pvecm's removal of the device takes no votes with it, and health reports what it has deleted.
+    const bool regains_device = !own_.is_draft() && !own_.has_device() && donor.has_device();
+    if (rolled_back_ || rescue || (own_.file.version >= donor.file.version && !regains_device)) {
         origin_.replaced = own_.file.version;
     }
     // A keeper that was rolled back may have confirmed edits of its own since.

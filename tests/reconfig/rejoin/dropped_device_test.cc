@@ -254,6 +254,7 @@ TEST_F(DroppedDevice, TheWorkingNodeKeepsItsDeviceAlsoIfTheOtherHasRebooted) {
         EXPECT_TRUE(hosts[2].fetched.empty());
         EXPECT_EQ(version(1), 1U);
         EXPECT_TRUE(merge(1, 2));
+        EXPECT_EQ(core(1).origin().replaced, 0U) << "it was no edit by hand";
     }
 }
 
