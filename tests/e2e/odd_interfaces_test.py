@@ -53,6 +53,23 @@ class NoCarrier(harness.LabTest):
             harness.wait_for("no finding", lambda: '"interface_down"' not in findings(cluster, 3), 10)
             cluster.close()
 
+    @harness.long_only
+    def test_the_route_is_chosen_by_port_or_mark(self):
+        cluster = self.bridged([OURS] * 3, [3], "down", transport="knet")
+        cluster.run(3, "sh", "-ec", """
+            sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0
+            nft 'add table ip t; add chain ip t c { type route hook output priority 0; }; add rule ip t c mark set 7'
+            ip route add 10.99.0.0/24 dev eth0 table 7; ip route replace 10.99.0.0/24 dev vmbr""")
+        for selector in "ipproto udp dport 5405", "fwmark 7":
+            cluster.stop(3)
+            cluster.wait_members((1, 2), 20)
+            cluster.run(3, "sh", "-ec", "ip rule add pref 7 %s table 7" % selector)
+            cluster.start(3)
+            cluster.wait_members(NODES, 20)
+            harness.wait_for("no finding", lambda: '"interface_down"' not in findings(cluster, 3), 10)
+            self.wait_path(cluster)
+            cluster.run(3, "ip", "rule", "del", "pref", "7")
+
     def test_the_last_guest_stops(self):
         for others in OURS, PEERS:
             cluster = self.bridged([others, others, OURS], [3], "up", transport="knet")

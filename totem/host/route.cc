@@ -1,10 +1,12 @@
 #include "totem/host/route.h"
 
+#include <algorithm>
 #include <arpa/inet.h>
 #include <array>
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
+#include <linux/fib_rules.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <string_view>
@@ -83,6 +85,43 @@ Route route_in(std::string_view reply) {
     }
 }
 
+// `rule` is one message of a dump. An attribute of a later kernel counts as a condition.
+bool is_finer_rule(std::string_view rule) {
+    static constexpr auto kPlain = std::to_array<int>(
+        {FRA_DST, FRA_SRC, FRA_IIFNAME, FRA_GOTO, FRA_PRIORITY, FRA_FLOW, FRA_TABLE, FRA_PAD,
+         FRA_PROTOCOL, FRA_SUPPRESS_IFGROUP, FRA_SUPPRESS_PREFIXLEN});
+    for (std::size_t at = sizeof(nlmsghdr) + sizeof(fib_rule_hdr);;) {
+        const auto attribute = raw_at<rtattr>(rule, at);
+        if (attribute.rta_len == 0) {
+            return raw_at<fib_rule_hdr>(rule, sizeof(nlmsghdr)).tos != 0;
+        }
+        if (std::ranges::count(kPlain, attribute.rta_type) == 0) {
+            return true;
+        }
+        at += RTA_ALIGN(attribute.rta_len);
+    }
+}
+
+// The kernel has the next part of a dump ready when recv() returns.
+bool receives_finer_rule(int socket) {
+    std::array<char, 8192> buffer{};
+    ssize_t size = 0;
+    while ((size = ::recv(socket, buffer.data(), buffer.size(), 0)) > 0) {
+        const std::string_view part(buffer.data(), static_cast<std::size_t>(size));
+        for (std::size_t at = 0; at < part.size();) {
+            const auto header = raw_at<nlmsghdr>(part, at);
+            if (header.nlmsg_type != RTM_NEWRULE) {
+                return false;  // the end, or a kernel without rules
+            }
+            if (is_finer_rule(part.substr(at, header.nlmsg_len))) {
+                return true;
+            }
+            at += NLMSG_ALIGN(header.nlmsg_len);
+        }
+    }
+    return false;
+}
+
 }  // namespace
 
 // The kernel has answered when send() returns.
@@ -97,6 +136,20 @@ Route route_between(const std::string& own, const std::string& peer) {
     const ssize_t size = sent ? ::recv(socket, reply.data(), reply.size(), 0) : 0;
     ::close(socket);
     return size > 0 ? route_in({reply.data(), static_cast<std::size_t>(size)}) : Route{};
+}
+
+bool has_finer_rules(const std::string& own) {
+    fib_rule_hdr rule{};
+    rule.family = family_of(own);
+    std::string request;
+    append_raw(request, nlmsghdr{sizeof(nlmsghdr) + sizeof rule, RTM_GETRULE,
+                                 NLM_F_REQUEST | NLM_F_DUMP, 0, 0});
+    append_raw(request, rule);
+    const int socket = ::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+    const bool found =
+        ::send(socket, request.data(), request.size(), 0) > 0 && receives_finer_rule(socket);
+    ::close(socket);
+    return found;
 }
 
 bool same_subnet(const std::string& own, const std::string& peer, const std::string& netmask) {

@@ -12,6 +12,9 @@ struct Route {
 
 // The addresses are numeric, and of one family.
 [[nodiscard]] Route route_between(const std::string& own, const std::string& peer);
+// Whether a routing rule for the family of `own` asks for more than addresses: for a port, a mark
+// or a VRF, for example. Frames may then take another route than route_between() gives.
+[[nodiscard]] bool has_finer_rules(const std::string& own);
 [[nodiscard]] bool same_subnet(const std::string& own, const std::string& peer,
                                const std::string& netmask);
 

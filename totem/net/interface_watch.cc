@@ -203,8 +203,11 @@ bool InterfaceWatch::cannot_send() {
     const IpAddress local = options_.local.without_scope();
     std::erase_if(peers,
                   [&local](const Peer& peer) { return peer.address.without_scope() == local; });
+    if (peers.empty() || host::has_finer_rules(local.to_string())) {
+        return false;
+    }
     const std::set<std::string> dead = interfaces_without_carrier();
-    return !peers.empty() && std::ranges::all_of(peers, [&](const Peer& peer) {
+    return std::ranges::all_of(peers, [&](const Peer& peer) {
         if (peer.address.family != local.family) {
             return false;
         }
