@@ -37,11 +37,11 @@ ENABLED = "/etc/corosync/qdevice/enabled-$(uname -n)"
 # What the units do.
 BOOT = """cd /var/log/corosync
     if [[ -d /etc/corosync/qnetd ]]; then systemctl start corosync-qnetd; exit; fi
+    systemctl start cfsd
     if [[ -e %(conf)s ]]; then
         systemctl start totemd
         until [[ -e /run/corosync.pid ]] && totemctl cmap -g totem.version || ! pgrep -x totemd; do sleep 0.05; done
     fi
-    systemctl start cfsd
     if [[ -e %(enabled)s ]]; then systemctl start corosync-qdevice; fi
     if [[ -e %(conf)s ]]; then until totemctl wake --boot; do sleep 5; done >wake.log 2>&1; fi""" % {
     "conf": CONF, "enabled": ENABLED}

@@ -111,7 +111,8 @@ class Lab(Machines):
         if files == "pmxcfs":
             links["pmxcfs"] = real_pmxcfs()
         script += "".join("ln -sf '%s' %s\n" % (target, name) for name, target in links.items())
-        self.shell(node, script + "echo %s %s >/run/stack" % (ring, files or ""))
+        order = "cfsd-first" if files == "cfsd" and links["cfsd"].parent == Path(harness.BIN) else ""
+        self.shell(node, script + "echo %s %s %s >/run/stack" % (ring, files or "", order))
 
     def install_certificates(self, machine):
         with ONCE:
