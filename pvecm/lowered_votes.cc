@@ -58,8 +58,9 @@ std::optional<std::string> useless(const View& view, std::uint32_t votes) {
     const auto self = std::ranges::find(view.members, view.self, &Member::id);
     if (self != view.members.end() && (sums.flags & totemctl::kDeviceCastsVote) == 0 &&
         self->device_votes != 0 && sums.total <= self->device_votes) {
-        return "the quorum device does not vote, and no number gives quorum without it. Repair it, "
-               "or run: pvecm qdevice remove";
+        return "the quorum device does not vote, and no number gives quorum without it. pvecm "
+               "explain says why. If the device is gone for good, and each removed node is "
+               "switched off, run: pvecm qdevice remove";
     }
     // Who has quorum may not raise them so far that it is lost, of two nodes neither.
     const bool either = (sums.flags & totemctl::kTwoNode) != 0 && !view.quorate;
