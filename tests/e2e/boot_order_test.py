@@ -102,15 +102,17 @@ class OneNode(Boots, booted_machines.BootedTest):
 
     def test_a_drop_in_starts_pmxcfs_with_an_option(self):
         lab = self.lab
-        for settings in "", "Type=forking\n":
-            self.add_file(1, "pve-cluster.service.d/mine.conf",
-                          "[Service]\nExecStart=\nExecStart=/usr/bin/pmxcfs -d\n" + settings)
+        script = "sh -c '/usr/bin/pmxcfs -d && cp /etc/pve/corosync.conf /run/seen'"
+        for start in "/usr/bin/pmxcfs -d", "/usr/bin/pmxcfs -d\nType=forking", script:
+            self.add_file(1, "pve-cluster.service.d/mine.conf", "[Service]\nExecStart=\nExecStart=%s\n" % start)
             lab.shell(1, "systemctl daemon-reload; systemctl restart pve-cluster")
             lab.wait_writable([1])
             pid = lab.unit(1, "cfsd", "MainPID")
             self.assertEqual(lab.shell(1, "cat /run/cfsd.pid").strip(), pid)
             self.assertIn("-d", lab.shell(1, "cat /proc/%s/cmdline" % pid).split("\0"))
             self.assertEqual(lab.unit(1, "cfsd", "NRestarts"), "0")
+        wait_for("the rest of the script", lambda: lab.attempt(1, "cmp", "/run/seen", SHARED_CONF)[0] == 0, 10)
+        self.assertEqual(lab.unit(1, "cfsd", "MainPID"), pid)
 
     def test_the_ring_daemon_waits_for_one_attempt_of_a_cfsd_that_fails_or_hangs(self):
         lab = self.lab
