@@ -130,20 +130,28 @@ class OneNode(Boots, booted_machines.BootedTest):
         self.add_file(1, "cfsd.service.d/other.conf", "[Unit]\nAfter=network-online.target\n")
         between = ONESHOT % ("After=corosync.service\nBefore=cfsd.service", "ExecStart=true")
         for name, text in (("cfsd.service.d/mine.conf", "[Unit]\nAfter = network.target \\\n  totemd.service\n"),
-                           ("corosync.service.d/mine.conf", "[Unit]\nBefore=pve-cluster.service\n"),
+                           ("corosync.service.d/my order.conf", "[Unit]\nBefore=pve-cluster.service\n"),
                            ("mine.service", between)):
             self.add_file(1, name, text)
             if name == "mine.service":
                 lab.shell(1, "systemctl enable mine")
             self.assertIn("is ordered after it by %s%s. This host keeps" % (UNITS, name), lab.shell(1, upgrade))
             self.boot()
-            self.assertEqual(lab.shell(1, "cat {0}; rm {0}".format(UNITS + name)), text)
+            self.assertEqual(lab.shell(1, "cat '{0}'; rm '{0}'".format(UNITS + name)), text)
         self.assertNotIn("WARNING", lab.shell(1, upgrade + "; test ! -e " + OUR_FILE))
         self.boot()
         self.assert_cfsd_was_first()
 
         self.add_file(1, "cfsd.service.d/other.conf", "[Unit]\nAfter=corosync.service\n")
         lab.shell(1, "{0}; test -e {1}; dpkg --remove quorate; test ! -e {1}".format(upgrade, OUR_FILE))
+
+    def test_such_a_host_boots_in_the_middle_of_the_upgrade(self):
+        lab = self.lab
+        lab.shell(1, "rm /lib/systemd/system/cfsd.service.d/before-ring.conf")  # as up to release 0.11.0
+        self.add_file(1, "cfsd.service.d/mine.conf", "[Unit]\nAfter=corosync.service\n")
+        lab.shell(1, "dpkg --unpack /root/quorate.deb")
+        self.boot()
+        lab.shell(1, "rm %scfsd.service.d/mine.conf; dpkg --configure -a; test ! -e %s" % (UNITS, OUR_FILE))
 
 
 @harness.long_only
