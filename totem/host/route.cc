@@ -105,21 +105,20 @@ bool is_finer_rule(std::string_view rule) {
 // The kernel has the next part of a dump ready when recv() returns.
 bool receives_finer_rule(int socket) {
     std::array<char, 8192> buffer{};
-    ssize_t size = 0;
-    while ((size = ::recv(socket, buffer.data(), buffer.size(), 0)) > 0) {
-        const std::string_view part(buffer.data(), static_cast<std::size_t>(size));
-        for (std::size_t at = 0; at < part.size();) {
-            const auto header = raw_at<nlmsghdr>(part, at);
-            if (header.nlmsg_type != RTM_NEWRULE) {
-                return false;  // the end, or a kernel without rules
-            }
-            if (is_finer_rule(part.substr(at, header.nlmsg_len))) {
-                return true;
-            }
-            at += NLMSG_ALIGN(header.nlmsg_len);
+    for (std::string_view part;;) {
+        if (part.empty()) {
+            const ssize_t size = ::recv(socket, buffer.data(), buffer.size(), 0);
+            part = {buffer.data(), static_cast<std::size_t>(std::max<ssize_t>(size, 0))};
         }
+        const auto header = raw_at<nlmsghdr>(part, 0);
+        if (header.nlmsg_type != RTM_NEWRULE) {
+            return false;  // the end, or a kernel without rules
+        }
+        if (is_finer_rule(part.substr(0, header.nlmsg_len))) {
+            return true;
+        }
+        part.remove_prefix(std::min<std::size_t>(NLMSG_ALIGN(header.nlmsg_len), part.size()));
     }
-    return false;
 }
 
 }  // namespace
