@@ -3,7 +3,7 @@
 // Finding all guests in the tree takes most of its time. So that is a step of its own, whose result
 // stays valid while configurations are only edited.
 //
-// Source: cfs.md section 5.
+// Source: docs/internals/files.md.
 #pragma once
 
 #include <cstdint>
