@@ -34,6 +34,8 @@ struct Peer {
     std::optional<Instant> frames_since;   // the first of these without a gap of kAnswerLife
     std::optional<RingMember> membership;  // as of the last step; absent outside the ring
 
+    std::optional<Instant> served;  // when it last got a piece of this node's file
+
     bool unlisted = false;  // this node's file does not have its address
 
     Refusal refusal = Refusal::kNone;  // ours of it

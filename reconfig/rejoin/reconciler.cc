@@ -75,6 +75,10 @@ void Reconciler::reconfigure(Setup setup) {
         new_file_ = !setup_.text.empty() || !standing().is_confirmed();
         fetcher_ = {};
         unlisted_.clear();
+        gives_way_until_.reset();
+        for (auto& [node, peer] : peers_) {
+            peer.served.reset();
+        }
     }
     setup_ = std::move(setup);
     file_.load(setup_);
@@ -143,10 +147,19 @@ void Reconciler::start_after(Instant now, Duration usual) {
 
 void Reconciler::on_message(Instant now, const Endpoint& from, const Message& message,
                             Effects& out) {
+    // Two nodes that took each other's file would still differ, now within one ring.
+    const bool wants_file = std::holds_alternative<PieceRequest>(message.body);
+    if (wants_file && gives_way_until_ > now) {
+        return;
+    }
+    const std::size_t sent = out.send.size();
     responder_.answer({now, from, message}, standing_for(setup_.node_at(from)), out);
     Peer* const peer = sender_of(from, message);
     if (peer == nullptr) {
         return;
+    }
+    if (wants_file && out.send.size() > sent) {
+        peer->served = now;
     }
     if (const auto* query = std::get_if<Query>(&message.body)) {
         peer->on_query(now, *query);
@@ -317,6 +330,10 @@ std::optional<Notice> Reconciler::fetch(Instant now, const Assessment& assessmen
     if (!newer || donor == nullptr || !donor->standing) {
         return newer;
     }
+    const bool loses = !donor->membership && loses_contest(standing(), *donor->standing);
+    if (loses && (progress.request || progress.fetched)) {
+        gives_way_until_ = now + kAnswerLife;
+    }
     if (fetcher_.was_refused(donor->standing->file)) {
         newer->kind = Notice::Kind::kUnusable;
     } else if (progress.started) {
@@ -332,10 +349,9 @@ std::optional<Notice> Reconciler::fetch(Instant now, const Assessment& assessmen
         progress.fetched->ends_override =
             standing().quorum == Quorum::kOverride && donor->standing->quorum == Quorum::kMajority;
         progress.fetched->may_restart =
-            standing().quorum == Quorum::kNone || progress.fetched->ends_override ||
+            standing().quorum == Quorum::kNone || progress.fetched->ends_override || loses ||
             (!donor->membership &&
-             (standing().keeper || loses_contest(standing(), *donor->standing) ||
-              rests_on_dropped_device(standing(), *donor->standing, false)));
+             (standing().keeper || rests_on_dropped_device(standing(), *donor->standing, false)));
         out.fetched = std::move(progress.fetched);
     }
     return newer;

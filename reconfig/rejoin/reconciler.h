@@ -144,7 +144,8 @@ class Reconciler {
     std::optional<Instant> start_at_;
     std::optional<Instant> listen_until_;
     std::optional<Instant> quorum_lost_at_;
-    bool closed_ = false;  // no new member is admitted, and no quorum is gained
+    std::optional<Instant> gives_way_until_;  // it is replacing its file by a quorate ring's
+    bool closed_ = false;                     // no new member is admitted, and no quorum is gained
 
     std::optional<Notice> finding_;
     std::optional<Instant> report_at_;

@@ -174,6 +174,60 @@ TEST_F(TwoRings, ANodeThatHasMissedAnEditWithoutANewVersionJoins) {
     EXPECT_TRUE(merge(1, 3));
 }
 
+// All boot at once, so nodes 1 and 2 gain quorum while a file is on its way.
+class Together : public TwoRings {
+  public:
+    void node_1_fetches_and_2_follows() {
+        hosts[1].core.reset();
+        hosts[2].core.reset();
+        rescue_3();
+        hosts[1].installs = false;
+        start(1, file(1));
+        cut = 0;
+        run(700ms);
+        ASSERT_EQ(hosts[1].fetched.size(), 1U);
+        start(2, file(1));
+        ring({1, 2}, Quorum::kMajority);
+        run(1s);
+    }
+};
+
+TEST_F(Together, ANodeThatHasHandedOutItsEditKeepsIt) {
+    node_1_fetches_and_2_follows();
+    load({1}, heavy_3(2));
+    run(6s);
+    EXPECT_EQ(version(3), 2U);
+    ASSERT_TRUE(merge(1, 3) && merge(2, 3));
+    ring({1, 2, 3}, Quorum::kMajority);
+    run(2s);
+    expect_all_run(heavy_3(2));
+}
+
+TEST_F(Together, UnlessTheOtherNodeNeverLoadsIt) {
+    node_1_fetches_and_2_follows();
+    run(3s);
+    expect_all_run(file(1));
+}
+
+TEST_F(Together, ANodeThatIsGivingUpItsEditHandsItOutNoMore) {
+    const std::string before_quorum = hosts[1].origin;
+    rescue_3();
+    others_reboot();
+    hosts[3].installs = false;
+    cut = 0;
+    run(700ms);
+    ASSERT_EQ(hosts[3].fetched.size(), 1U);
+    lose = [](std::uint32_t from, const Message& /*message*/) { return from == 2; };
+    hosts[1].origin = before_quorum;  // node 1 has yet to learn what node 2 knows
+    start(1, file(1));
+    run(700ms);
+    load({3}, file(1));
+    lose = [](auto, auto&) { return false; };
+    ring({1, 2}, Quorum::kMajority);
+    run(6s);
+    expect_all_run(file(1));
+}
+
 // The administrator edits each host's file and restarts it, beginning with node 3.
 class InTurn : public TwoRings {
   public:
