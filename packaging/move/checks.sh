@@ -193,5 +193,6 @@ check() {
     report
     show_plan
     describe_failover
+    describe_late_tokens
     echo "Passed: $package can be installed on ${nodes[*]}, one node at a time."
 }

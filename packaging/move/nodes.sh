@@ -107,7 +107,7 @@ login_remedy() { # login_remedy NODE
         echo "Run: ssh-copy-id root@$denied_at"
     elif bounded corosync-quorumtool -l | awk -v node="$1" '$NF == node {found = 1} END {exit !found}'; then
         echo "The node is a member, so check that its sshd runs, and that its firewall admits ssh from this node."
-    elif [[ $command == to-knet ]]; then
+    elif [[ $command == @(to-knet|start|report|stop) ]]; then # these have no --without
         echo "Start the node."
     else
         echo "Start the node. If it is off and must stay off, add: --without $(printf %q "$1")"

@@ -27,7 +27,7 @@ done
 def readme_commands(package: str = "quorate-totemd") -> list[str]:
     """The README's commands to unpack the package, to check the node and to install it."""
     with open(os.path.join(harness.SOURCE, "README.md")) as file:
-        block = file.read().split("## Try it on your cluster")[1].split("```")[1]
+        block = file.read().split("## Move your cluster")[1].split("```")[1]
     return [line.split("  #")[0].replace("quorate-totemd_", package + "_") for line in block.strip().splitlines()]
 
 

@@ -45,12 +45,13 @@ timeout() {
     while [[ $1 == -* ]]; do shift; done
     "${@:2}"
 }
-date() { echo DATE; }
+date() { if [[ $1 == +%s ]]; then echo 3000000; else echo DATE; fi; }
 uname() { echo "$lab_node"; }
 getent() { printf '%s STREAM\n' "${2/node/10.0.0.}"; }
 df() { printf 'Avail\n 5000\n'; }
 du() { echo '1 total'; }
-journalctl() { echo '(the journal)'; }
+journalctl() { if [[ $* == *short-unix* ]]; then echo '1.0 (the journal)'; else echo '(the journal)'; fi; }
+systemd-analyze() { :; }
 chattr() { :; }
 mountpoint() { false; }
 
@@ -138,7 +139,8 @@ corosync-cfgtool() {
 
 corosync-cmapctl() {
     lab_runs corosync || return 1
-    case $2 in
+    case ${2-$1} in
+        runtime.config.totem.token) printf '%s (u32) = %s\n' "$1" 3000 "$1_warning" 75 ;;
         nodelist.local_node_pos) echo "$2 (u32) = $((${lab_node#node} - 1))" ;;
         *.this_node_id) echo "$2 (u32) = ${lab_node#node}" ;;
         totem.transport | quorum.device.model) sed -n "s/^ *${2##*.}: /$2 (str) = /p" /etc/corosync/corosync.conf ;;

@@ -91,19 +91,19 @@ class Guest:
     def alive(self):
         return self.qemu is not None and self.qemu.poll() is None
 
-    def boot(self):
-        self.start()
+    def boot(self, security="capability"):
+        self.start(security=security)
         self.run("systemctl start multi-user.target")
 
     def resume_template(self):
         self.start("-incoming", f"exec:cat {work('template.memory')}")
         self.run(f"date --set @{time.time()}")
 
-    def start(self, *qemu_options):
+    def start(self, *qemu_options, security="capability"):
         power_off(self)
         # With random addresses, qemu would translate each program again at every start.
         options = ("console=ttyS0 quiet mitigations=off cryptomgr.notests no_timer_check tsc=reliable norandmaps "
-                   f"panic=-1 init_on_alloc=0 lsm=capability audit=0 net.ifnames=0 node={self.node} "
+                   f"panic=-1 init_on_alloc=0 lsm={security} audit=0 net.ifnames=0 node={self.node} "
                    f"systemd.hostname={self.name} systemd.machine_id={self.node:032}")
         command = ["qemu-system-x86_64", "-nodefaults", "-display", "none", "-no-reboot", "-accel", "tcg", "-m", "768",
                    "-kernel", work("kernel"), "-initrd", work("initrd"), "-append", options,

@@ -1,4 +1,5 @@
-"""The package on real kernels: under GFS2, under Pacemaker with sbd, through power cuts, on a bond, and overloaded.
+"""The package on real kernels: under GFS2, under Pacemaker with sbd, through power cuts, on a bond, overloaded, and
+as a trial.
 
 Start it with tests/vms/run. The ring has its default timers throughout.
 """
@@ -441,6 +442,43 @@ class Overload(Cluster):
         self.assertLess(new["major faults"], old["major faults"] / 10)
         self.guests[0].run("grep -x 5000 /sys/fs/cgroup/cfsd.service/cpu.weight")
         self.assertNotIn("may delay writes", self.guests[0].run("journalctl -u cfsd"))
+        self.assert_only_left()
+
+
+class Trial(FencedCluster):
+    """quorate-trial under AppArmor with Debian's profiles, beside the installed ring daemon."""
+
+    size = 2
+    START = "quorate-trial start --yes --for 1h vm1 vm2"
+
+    def install(self):
+        super().install()
+        self.everywhere("sync")
+        each(self.guests, lambda guest: guest.boot(security="capability,apparmor"))
+
+    def settle(self):
+        self.everywhere("systemctl start apparmor corosync; grep -q enforce /sys/kernel/security/apparmor/profiles")
+        self.wait_everywhere("[[ $(corosync-quorumtool -s) =~ Quorate:\\ +Yes ]]")
+
+    @on_guests
+    def test_refusal_drill_and_limits(self):
+        first, second = self.guests
+        second.run("sysctl user.max_user_namespaces=0")
+        self.assertIn("vm2: it forbids user namespaces", first.attempt(self.START).stdout)
+        second.run("sysctl user.max_user_namespaces=1000")
+
+        said = first.run(self.START)
+        print("\n" + said, file=sys.stderr)
+        self.assertRegex(said, r"under qemu, ext4, network driver virtio_net(?s:.*)Passed")
+        group = "/sys/fs/cgroup/system.slice/quorate-trial.service"
+        self.assertEqual(second.run(f"cat {group}/memory.max"), f"{384 << 20}\n")
+        # From the unit's control group, the trial's addresses can be reached, and no others.
+        send = f"echo $$ >{group}/cgroup.procs; echo >/dev/udp/%s/9"
+        second.run(send % "10.10.10.1")
+        self.assertIn("not permitted", second.attempt(send % "192.168.15.1").stderr)
+
+        first.run("quorate-trial stop")
+        self.assertEqual(self.everywhere("find /run /tmp /var/tmp -name '*quorate-trial*'; ! pgrep -x cfsd"), ["", ""])
         self.assert_only_left()
 
 

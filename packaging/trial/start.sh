@@ -1,0 +1,169 @@
+# shellcheck shell=bash source=packaging/trial/plan.sh
+# The command `start`: checks the nodes, packs what they need, launches the units, and leads the drill.
+. /dev/null # shows shellcheck the shared variables
+
+watch_seconds=0
+drill_seconds=290         # systemd's limit for the start and the drill. It then takes at most 5 s to end the unit.
+run=$(date +%s)           # tells this trial's lines from those of earlier ones
+declare -A supervisor=()  # by node: the descriptor through which its supervisor gets commands
+
+store_refusal() { # store_refusal NODE
+    local words
+    read -ra words <<<"${links[$1]}"
+    on "$1" refusal "$(system_name)" "$port" "${words[@]}" >"$work/refusal-${node_id[$1]}" &&
+        on "$1" ldconfig -p >"$work/libraries-${node_id[$1]}"
+}
+
+# Nodes that refuse for the same reason share a line.
+check_nodes() {
+    local node why
+    local -A refusing=()
+    everywhere store_refusal
+    for node in "${failed[@]}"; do
+        why=$(<"$work/refusal-${node_id[$node]}")
+        refusing[${why:=it did not answer.}]+=", $node"
+    done
+    for why in "${!refusing[@]}"; do
+        problem "${refusing[$why]#, }: $why"
+    done
+}
+
+needed_libraries() { unpacked "$work/fetched" ldd "$usr"/sbin/{totemd,cfsd} 2>&1; }
+trial_totemd() { unpacked "$work/fetched" "$usr/sbin/totemd" "$@"; }
+
+# A stock node lacks some of the daemons' libraries. Those that any node lacks go to all.
+pack_libraries() {
+    local said name path remedy='Run apt update, and check that the package is the one for this Debian (+deb12 or +deb13).'
+    mkdir -p "$work"/{fetched,pack/lib}
+    [[ $(needed_libraries) != *'not found'* ]] || said=$(unpack_needs quorate.deb "$work/fetched") ||
+        die "the package's libraries cannot be fetched: ${said%.}. $remedy"
+    said=$(needed_libraries | grep 'not found') && die "the package's programs cannot run here: ${said%%$'\n'*}. $remedy"
+    while read -r name _ path _; do
+        (($(grep -lF "$name (" "$work"/libraries-* | wc -l) == ${#nodes[@]})) || ln -sf "$path" "$work/pack/lib/$name"
+    done < <(needed_libraries | grep ' => /')
+}
+
+# A second vote decides sooner than a quorum device, so the report also gets the times of the real configuration.
+forecast() {
+    local root=$work/live
+    [[ $second_vote == yes && ${live[nodelist.node.1.nodeid]-} ]] || return 0
+    mkdir -p "$root" && ring_files | tar -x -C "$root" &&
+        trial_totemd --failover --root "$root" --node "${live[nodelist.node.0.nodeid]}" |
+        sed -nE '/^A dead node stops writes +/{s///; s/  +/;/; s/^/FORECAST /p}'
+}
+
+pack() {
+    local said all=${node_id[*]}
+    ((${#nodes[@]} % 2)) || [[ ${#nodes[@]} != 2 && ! ${live[quorum.device.model]-} ]] || second_vote=yes
+    control=$(<"$usr/share/quorate/control")
+    pack_libraries
+    mkdir -p "$work"/pack/{etc/corosync,run,var/lib/corosync}
+    configuration >"$work/pack/etc/corosync/corosync.conf"
+    (umask 077 && head -c 256 /dev/urandom >"$work/pack/etc/corosync/authkey")
+    said=$(trial_totemd -t --root "$work/pack" --node "${node_id[${nodes[0]}]}" 2>&1) ||
+        die "totemd refuses the trial's configuration: ${said//"$work/pack"/}"
+    {
+        echo "BEGIN $(sed -n 's/^Version: //p' <<<"$control") ${all// /,} ${#link_numbers[@]} $(transport) $second_vote"
+        forecast
+    } >"$work/pack/plan"
+    tar -chf "$work/pack.tar" -C "$work/pack" etc lib run var plan -C "$usr/sbin" totemd cfsd \
+        -C "$usr/share/quorate/trial" supervisor.pl writer.pl || die "the trial's files could not be packed"
+}
+
+ports() { echo "UDP port $((port + link_numbers[0]))$( ((${#link_numbers[@]} == 1)) || echo " to $((port + link_numbers[-1]))")"; }
+
+describe_trial() {
+    local node
+    echo "The trial runs a private cluster of Quorate, with its own key, on $(ports) of these nodes:"
+    for node in "${nodes[@]}"; do
+        echo "  node ${node_id[$node]} is $node (${links[$node]// /, })"
+    done
+    echo "It installs nothing, and its drill kills and freezes only its own daemons. But it shares your links, disks and kernel."
+    echo "On three nodes, each sends about 220 kbit/s, writes 2 GB a day, and uses 70 MB of memory and 2 % of a core."
+    if ((watch_seconds)); then
+        echo "After the drill, it watches until about $(date -d "$watch_seconds seconds" '+%F %H:%M'), and then removes itself."
+    else
+        echo "It removes itself within five minutes."
+    fi
+}
+
+launch_units() {
+    local node pipe all=" ${links[*]} "
+    all=${all//%+([! ])/}
+    [[ $(transport) != udp ]] || all+=multicast
+    for node in "${nodes[@]}"; do
+        exec {pipe}> >({
+            definitions
+            printf '%q ' launch "$run" "${node_id[$node]}" $((drill_seconds + watch_seconds)) "$(stat -c %s "$work/pack.tar")" "$all"
+            echo '; exit'
+            cat "$work/pack.tar" -
+        } 2>/dev/null | run_on "$node" 'exec bash' &>"$work/launch-${node_id[$node]}")
+        supervisor[$node]=$pipe
+    done
+}
+
+tell() { # tell WORDS NODE...
+    local node
+    for node in "${@:2}"; do
+        echo "$1" >&"${supervisor[$node]}"
+    done 2>/dev/null # the next wait notices a node that has gone
+}
+
+await_on() { # await_on WORDS NODE...
+    local nodes=("${@:2}")
+    everywhere on await "$run" "$1" 60
+}
+
+remove_trial() { everywhere on remove_unit "$run" || echo "quorate-trial: ${failed[*]} will remove the trial within five minutes." >&2; }
+
+explain_failed_start() {
+    local node said
+    for node in "${failed[@]}"; do
+        said=$(cat "$work/launch-${node_id[$node]}" && on "$node" last_words)
+        [[ ! $said ]] || { echo "the trial did not start on $node, and was removed from all nodes:"$'\n'"$said" && return; }
+    done
+    echo "no cluster formed with ${failed[*]}, so the trial was removed. Does a firewall drop $(ports)?"
+}
+
+# The faulty nodes come first, so that what the others see afterwards is due to the fault.
+drill_step() { # drill_step killed|frozen|alone NODE
+    local node faulty=() sound=()
+    for node in "${nodes[@]}"; do
+        if [[ $1 == alone && $node != "$2" || $1 != alone && $node == "$2" ]]; then faulty+=("$node"); else sound+=("$node"); fi
+    done
+    echo "Drill: the trial's node ${node_id[$2]} is $1."
+    [[ $1 == alone ]] || tell "observe $1 ${node_id[$2]}" "${sound[@]}"
+    tell "suffer $1 ${node_id[$2]}" "${faulty[@]}"
+    await_on "STEP $1" "${faulty[@]}" || return
+    [[ $1 != alone ]] || tell "observe $1 ${node_id[$2]}" "${sound[@]}"
+    await_on "RESULT $1" "${sound[@]}" || return
+    tell "heal $1" "${nodes[@]}"
+    await_on "WHOLE $1" "${nodes[@]}"
+}
+
+start_trial() {
+    local why status alone
+    report
+    find_links
+    report
+    check_nodes
+    report
+    pack
+    describe_trial
+    confirm
+    trap '' PIPE
+    trap 'remove_trial; die "interrupted, so the trial was removed"' INT TERM
+    launch_units
+    await_on 'WHOLE start' "${nodes[@]}" || { why=$(explain_failed_start); remove_trial; die "$why"; }
+    alone=${nodes[0]}
+    [[ $second_vote == no ]] || alone=${nodes[1]}
+    drill_step killed "${nodes[-1]}" && drill_step frozen "${nodes[-1]}" && drill_step alone "$alone" &&
+        tell "watch $watch_seconds" "${nodes[@]}" && await_on WATCH "${nodes[@]}" || watch_seconds=0
+    ((watch_seconds)) || { everywhere on end_watching; remove_trial; }
+    echo
+    print_report
+    status=$?
+    echo
+    ((status == 0 && watch_seconds)) || { remove_trial; echo "The trial has been removed."; return $status; }
+    echo "The trial goes on watching. To see its report, or to end it early: $0 report|stop${named[*]:+ ${named[*]}}"
+}

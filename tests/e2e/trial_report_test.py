@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+"""What quorate-trial's report and quorate-move check make of journals, and how the trial reads its arguments."""
+
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import move_scripts
+
+START = 1800000000  # 2027-01-15 08:00 UTC
+
+
+def node_lines(node, run=7):
+    """Of a trial that has passed, and has watched for a day."""
+    said = ["BEGIN 1.0 1,2,3 2 knet no", "HOST %d 6.14 none zfs igc logs" % node, "WHOLE start"]
+    for step in "killed", "frozen":
+        said += ["STEP %s 3" % step, *["RESULT %s 3.%d" % (step, node)] * (node != 3), "WHOLE " + step]
+    said += ["STEP alone 1", *["RESULT alone 0"] * (node == 1), "WHOLE alone", "WATCH 86400"]
+    lines = ["%d @%d %s" % (START + k, run, text) for k, text in enumerate(said)]
+    return "\n".join([*lines, "%d @%d SUM 1000 0" % (START + 86400, run), "%d @%d END expired" % (START + 86400, run),
+                      "0 complete\n"])
+
+
+def event(text, seconds=65000):
+    return "%d %s\n" % (START + seconds, text)
+
+
+class Report(unittest.TestCase):
+    def setUp(self):
+        self.journals = {node: node_lines(node) for node in (1, 2, 3)}
+
+    def report(self, status):
+        with tempfile.TemporaryDirectory() as directory:
+            for node, text in self.journals.items():
+                pathlib.Path(directory, str(node)).write_text(text)
+            done = subprocess.run(["perl", move_scripts.PACKAGING / "trial/report.pl", *map(str, self.journals)],
+                                  cwd=directory, env={"TZ": "UTC"}, text=True, capture_output=True)
+        self.assertEqual((done.returncode, done.stderr), (status, ""), done.stdout)
+        return done.stdout
+
+    def add(self, node, *lines):
+        self.journals[node] = self.journals[node].replace("WATCH 86400\n", "WATCH 86400\n" + "".join(lines))
+
+    def test_a_pause_that_only_the_trial_minds(self):
+        self.add(1, event("corosync late"), event("@7 EVENT dropped 2"))
+        self.add(2, event("@7 EVENT paused"), event("@7 EVENT inquorate"), event("@7 EVENT dropped 1 3"))
+        self.assertEqual(self.report(0), """Quorate 1.0, 3 nodes, 2 links on knet, 24 hours
+Linux 6.14, no hypervisor, zfs, network driver igc
+Acknowledged writes: 3,000. Lost: 0. Crashes: 0.
+Node 3 killed: the others waited 3.2 s
+Node 3 frozen: the others waited 3.2 s
+Node 1 alone:  it did not write
+
+              corosync      trial
+day 2 02:03   late token    dropped node 2, which had paused
+
+The trial lost a node or its quorum 1 time when corosync did not. Raise token before you move. \
+The trial ran at normal priority.
+Passed: no write was lost, no daemon crashed, and the drill went as it should.
+""")
+
+    def test_no_advice_if_corosync_dropped_the_node_too(self):
+        self.add(1, event("corosync dropped 2"), event("@7 EVENT dropped 2"))
+        self.assertRegex(self.report(0), r"dropped node 2 +dropped node 2\n\nPassed")
+
+    def test_what_corosync_logs_after_the_end_is_left_out(self):
+        self.add(1, event("corosync dropped 2", 90000))
+        self.assertIn("no dropped node", self.report(0))
+
+    def test_a_long_table_keeps_the_drops(self):
+        self.add(1, *(event("corosync late", 100 * k) for k in range(1, 101)), event("@7 EVENT dropped 2"))
+        self.assertRegex(self.report(0), r"trial\n.*dropped node 2\nand 100 further moments\n")
+
+    def test_each_fault_fails(self):
+        for node, old, new, said in (
+                (2, "SUM 1000 0", "SUM 1000 4", "Lost: 4"),
+                (2, "END expired", "CRASH cfsd", "On node 2, cfsd crashed"),
+                (2, "END expired", "END disk", "its disk was nearly full"),
+                (2, "END expired", "END interrupted", "does not rejoin"),
+                (2, "END expired", "SUM 1000 0", "Node 2 left the trial early"),
+                (2, "@7 END expired", "@7 SUM 1000 0\n%d running" % (START + 90000), "has logged nothing"),
+                (2, "@7", "@6", "Node 2 has no data"),
+                (2, "BEGIN", "SUM 0 0", "Node 2 has no data"),
+                (2, node_lines(2), "", "Node 2 has no data"),
+                (2, "0 complete\n", "", "could not be read to its end"),
+                (2, "igc logs", "igc silent", "corosync does not log"),
+                (2, "WATCH 86400", "MUTED event", "too many events"),
+                (2, "WATCH 86400", "EVENT stalled", "could not write for 60 s"),
+                (2, "RESULT frozen 3.2", "SUM 1 0", "Node 3 frozen: the others did not write"),
+                (3, "WHOLE killed", "SUM 1 0", "node 3 did not write in a whole cluster"),
+                (1, "RESULT alone 0", "RESULT alone 1", "IT WROTE"),
+                (1, "RESULT alone 0", "SUM 1 0", "not seen to lose quorum")):
+            with self.subTest(said):
+                self.setUp()
+                self.journals[node] = self.journals[node].replace(old, new)
+                report = self.report(1)
+                self.assertIn(said, report)
+                self.assertNotIn("Passed", report)
+
+    def test_no_journal_at_all_fails(self):
+        self.journals = {1: "", 2: ""}
+        self.assertIn("Failed", self.report(1))
+
+
+class Arguments(unittest.TestCase):
+    def test_each_bad_one_gets_status_2(self):
+        usr = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        move_scripts.install(usr)
+        shutil.copy(move_scripts.PACKAGING / "scripts/quorate-trial", usr / "sbin")
+        shutil.copytree(move_scripts.PACKAGING / "trial", usr / "share/quorate/trial")
+        for words, said in (("", "name one of"), ("begin", "name one of"), ("start --for", "--for needs"),
+                            ("start --for 7", "--for needs"), ("start --for=31d", "--for needs"),
+                            ("start --port 80", "--port needs"), ("start --port 65535", "--port needs"),
+                            ("stop --for 1h", "--for goes only with start"), ("start -x", "unknown option")):
+            done = subprocess.run([usr / "sbin/quorate-trial", *words.split()], text=True, capture_output=True)
+            self.assertEqual(done.returncode, 2, words)
+            self.assertIn(said, done.stderr.splitlines()[0])
+
+
+# Stand-ins for a node's programs. Its journal is the file "journal", newest line first.
+NODE = r"""
+cd %s; work=. conf=corosync.conf nodes=(n1 n2) fact=([n1.id]=1); export TZ=UTC
+timeout() { if [[ $1 == --signal=KILL ]]; then "${@:3}"; else command timeout "$@"; fi; }
+date() { if [[ $1 == +%%s ]]; then echo %d; else command date "$@"; fi; }
+on() { (cd "$1" && "${@:2}"); }
+systemd-analyze() { cat journald.conf; }
+corosync-cmapctl() { printf 'runtime.config.totem.%%s (u32) = %%s\n' token "$(<../token)" token_warning 75; }
+journalctl() { if [[ $* == *--system* ]]; then tail -n 1 journal; else cat journal; [[ ! -e slow ]]; fi; }
+describe_late_tokens; echo "problems: ${#problems[@]}"
+"""
+
+
+class LateTokens(unittest.TestCase):
+    OLD = "%d.1 n systemd[1]: Started.\n" % (START - 40 * 86400)
+    QUIET = {"token": "3650", "corosync.conf": "", "n1/journal": OLD, "n2/journal": OLD}
+
+    def late(self, ago, ms=2737):
+        return "%d.5 n corosync[9]:   [TOTEM ] Token has not been received in %d ms\n" % (START - ago, ms)
+
+    def check(self, files):
+        with tempfile.TemporaryDirectory() as directory:
+            for name, text in (self.QUIET | files).items():
+                pathlib.Path(directory, name).parent.mkdir(exist_ok=True)
+                pathlib.Path(directory, name).write_text(text)
+            said = move_scripts.shell(NODE % (directory, START))
+        self.assertTrue(said.endswith("\n\nproblems: 0\n"), said)
+        return said
+
+    def test_lines_are_grouped_by_time(self):
+        self.assertEqual(self.check({"n1/journal": self.late(3570, 6000) + self.late(3600) + self.OLD,
+                                     "n2/journal": self.late(60) + self.late(3590) + self.late(86400)}), """\
+Late tokens in corosync's journal of the last 30 days:
+  n1: read for all 30 days
+  n2: the journal reaches back only to 2027-01-14 08:00
+  2027-01-14 08:00  at least 2.7 s late on n2
+  2027-01-15 07:00  at least 6.0 s late on n1, n2
+  2027-01-15 07:59  at least 2.7 s late on n2
+At these moments, Quorate might have dropped a node. To find out, use quorate-trial.
+
+problems: 0
+""")
+
+    def test_a_quiet_journal_says_something_only_in_a_small_cluster(self):
+        self.assertIn("no token was late enough", self.check({}))
+        self.assertRegex(self.check({"token": "12100"}),
+                         r"days\nThe journals cannot tell .* after 9\.1 s, .* after 3\.0 s")
+        self.assertIn("no token was late enough", self.check({"token": "12100", "corosync.conf": "fast_exclusion: no"}))
+
+    def test_it_says_what_it_could_not_read(self):
+        for files, said in (({"n2/journal": ""}, "not read, since its journal is empty"),
+                            ({"n2/corosync.conf": "\tto_syslog: no\r\n"}, "not read, since corosync.conf has"),
+                            ({"n2/journald.conf": "MaxLevelStore=err"}, "not read, since MaxLevelStore"),
+                            ({"n2/journal": self.late(60), "n2/slow": ""}, "the journal could be read in time")):
+            self.assertIn("n2: " + said, self.check(files))
+        self.assertNotIn("no token was late", self.check({"n1/journal": "", "n2/journal": ""}))
+
+    def test_a_long_list_is_cut(self):
+        said = self.check({"n1/journal": "".join(self.late(100 * k) for k in range(50))})
+        self.assertEqual((said.count("late on"), "the last 20 of 50" in said), (20, True))
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,331 @@
+#!/usr/bin/env python3
+"""quorate-trial from the unpacked package, on booted machines. QUORATE_SHOW=1 prints what it says."""
+
+import os
+import re
+import shutil
+import subprocess
+import time
+import unittest
+
+import harness
+import machines
+from harness import wait_for
+from move_cluster import KEY
+from trial_lab import START, TRIAL, TrialTest
+
+DRILL = (r"Node 3 killed: the others waited \d+\.\d s\nNode 3 frozen: the others waited \d+\.\d s\n"
+         r"Node 1 alone:  it did not write\n")
+# What HA does on a node. It prints one word for each round.
+HA_WRITES = r"""
+my $host = shift; my ($lock, $file) = ("/etc/pve/priv/lock/ha_agent_${host}_lock", "/etc/pve/nodes/$host/lrm_status");
+mkdir "/etc/pve/$_" for 'nodes', "nodes/$host", 'priv', 'priv/lock', "priv/lock/ha_agent_${host}_lock"; $| = 1;
+while (1) {
+    my $f;
+    print utime(0, time, $lock) && open($f, '>', "$file.tmp") && syswrite($f, time . 'x' x 600) && close($f) &&
+        rename("$file.tmp", $file) ? "ok\n" : "failed: $!\n";
+    sleep 1;
+}
+"""
+
+
+@harness.long_only
+class FirstTrial(TrialTest):
+    def test_the_readme(self):
+        lab = self.beside_corosync()
+        self.assertIn("nothing was changed", self.move(START, typed="no\n", status=1))
+        self.assert_nothing_remains()
+
+        began = time.monotonic()
+        said = self.move(START)
+        self.assertLess(time.monotonic() - began, 300)
+        self.assertRegex(said, r"(?s)UDP port 15405 to 15406.*220 kbit/s.*Go on\?.*Passed.*has been removed")
+        self.assert_nothing_remains()
+        self.assert_live_cluster_undisturbed()
+
+        report = self.trial("report")
+        self.assertIn(report, said)
+        self.assertRegex(report, r"\AQuorate \S+, 3 nodes, 2 links on knet, .*\nLinux \d+\.\d+, .*\n"
+                                 r"Acknowledged writes: [1-9][\d,]+\. Lost: 0\. Crashes: 0\.\n" + DRILL)
+        self.assertNotRegex(report, r"node\d|10\.99|\blab\b|" + KEY[:12])
+
+        lab.shell(2, "journalctl --rotate; journalctl --vacuum-time=1us; rm -f /{run,var}/log/journal/*/*@*")
+        self.assertIn("Failed: Node 2 has no data", self.trial("report", status=1))
+
+    def test_plain_machines(self):
+        """A pair on IPv6 and IPv4, of which one has a library that the other lacks."""
+        lab = self.plain_machines(3)
+        self.assertIn("Name them", self.trial("start", status=1))
+        library = lab.shell(1, "cd /tmp; apt-get download -qq 'libsodium2?'; ls /tmp/libsodium*.deb").strip()
+        lab.shell(1, "dpkg -i " + library)
+        lab.shell(1, "sed -i 's/^10.99.0.1 /127.0.1.1 /' /etc/hosts")
+        self.take_stock()
+        said = self.trial("start --yes node1,fd99:1::1 node2,fd99:1::2")
+        self.assertIn("node 1 is node1 (10.99.0.1, fd99:1::1)", said)
+        self.assertRegex(said, r"2 nodes, 2 links(?s:.*)Node 2 alone:  it did not write\nOne node had a second vote")
+        self.assert_nothing_remains()
+
+    def test_a_pair_with_a_device(self):
+        self.beside_corosync(2, device=True)
+        self.assertRegex(self.trial("start --yes"),
+                         r"a dead node stops writes: on corosync .*12\.0 s, on totemd .*12\.0 s")
+        self.assert_nothing_remains()
+        self.assert_live_cluster_undisturbed()
+
+    def test_other_transports_and_an_untidy_file(self):
+        lab = self.beside_corosync(networks=1, secauth=False)
+        for transport in "udpu", "udp":
+            conf = self.conf.replace("transport: knet", "transport:\t%s \n# token: 1" % transport)
+            for node in lab.nodes():
+                lab.write(node, machines.CONF, conf.replace("\n", "\r\n").rstrip())
+            self.assertIn("3 nodes, 1 link on %s, " % transport, self.trial("start --yes"))
+        self.assert_nothing_remains()
+        self.assert_live_cluster_undisturbed()
+
+
+@harness.long_only
+class Hazards(TrialTest):
+    """One trial, which has started while node 3's corosync was stopped, and node 1 had a filesystem mounted."""
+
+    @classmethod
+    def setUpClass(cls):
+        owner = cls()
+        owner.show_logs = lambda cluster: None
+        cls.addClassCleanup(owner.doCleanups)
+        cls.lab = owner.beside_corosync()
+        cls.lab.shell(3, "systemctl stop corosync")
+        cls.lab.shell(1, "mount --make-rshared /; mount --mkdir -t tmpfs backups /usr/local/backups")
+        owner.trial("start --yes --for 1h")
+
+    def test_it_does_not_take_the_place_of_a_stopped_corosync(self):
+        self.lab.wait_members([1, 2], 5)
+        status, files = self.in_trial(3, "cat etc/corosync/corosync.conf; base64 -w0 etc/corosync/authkey")
+        self.assertEqual(re.findall(r"mcastport: (\d+)", files), ["15405", "15406"])
+        self.assertNotIn("cluster_name: lab", files)
+        self.assertNotIn(self.lab.succeed(3, "base64", "-w0", machines.KEY), files)
+        self.assertNotEqual(self.in_trial(3, "ls /etc/corosync")[0], 0)
+        self.lab.shell(3, "systemctl start corosync")
+        self.lab.wait_members([1, 2, 3], 60)
+
+    def test_a_frozen_mount_hangs_nothing_on_the_host(self):
+        cfsd = self.pid(2, "cfsd")
+        self.assertIn(" /var/tmp/etc/pve ", self.lab.succeed(2, "cat", "/proc/%s/mountinfo" % cfsd))
+        self.lab.shell(2, """kill -STOP {0}; trap 'kill -CONT {0}' EXIT
+            timeout -s KILL 30 sh -ec 'df -a; find /var /run /tmp; tar -c /var/tmp | wc -c'""".format(cfsd))
+
+    def test_an_unmounted_filesystem_is_released(self):
+        mounts = "cat /proc/%s/mountinfo" % self.pid(1, "cfsd")
+        self.assertIn("backups", self.lab.shell(1, mounts))
+        self.lab.shell(1, "umount /usr/local/backups")
+        self.assertNotIn("backups", self.lab.shell(1, mounts))
+
+    def test_it_has_no_priority_and_locks_no_memory(self):
+        for program in "totemd", "cfsd":
+            pid = self.pid(1, program)
+            self.assertEqual(set(self.lab.shell(1, "ps -Lo cls=,ni= -p " + pid).split()), {"TS", "0"})
+            self.assertNotIn("realtime", self.lab.shell(1, "ionice -p $(ls /proc/%s/task)" % pid))
+            self.assertRegex(self.lab.shell(1, "cat /proc/%s/status" % pid), r"(?s)Uid:\s+6\d{4}\s.*VmLck:\s+0 kB")
+
+    def test_killed_daemons_leave_nothing_in_shared_memory(self):
+        """The drill has killed those of node 3."""
+        self.assertIn("qb-", self.in_trial(3, "ls /dev/shm")[1])
+        self.assertEqual(self.lab.shell(3, "find /dev/shm -mindepth 1 ! -user root"), "")
+
+    def test_it_does_not_log_as_corosync(self):
+        self.assertIn("A new membership", self.trial_journal(1))
+        names = self.lab.shell(1, "journalctl -o export _SYSTEMD_UNIT=quorate-trial.service | grep -a ^SYSLOG_ID")
+        self.assertEqual(set(names.split()), {"SYSLOG_IDENTIFIER=quorate-trial"})
+
+    def test_totemctl_does_not_reach_the_live_corosync(self):
+        root = "/proc/%s/root/var/tmp" % self.pid(1, "supervisor")
+        self.lab.shell(1, "cp /root/trial/usr/sbin/totemctl " + root)
+        ask = "LD_LIBRARY_PATH={0}/lib {0}/totemctl cmap -g totem.cluster_name"
+        self.assertIn("= lab", self.lab.shell(1, ask.format(root)))
+        status, said = self.in_trial(1, ask.format("/var/tmp"))
+        self.assertNotIn(status, (0, 126, 127), said)
+        self.assertNotIn("= lab", said)
+
+    def test_memory_files_and_log_lines_are_bounded(self):
+        self.assertIn("Out of memory", self.lab.attempt(2, "bash", "-c", """
+            prlimit --data=$(prlimit -p %s --data --noheadings -o HARD | xargs) perl -e '$n = 3e8; $_ = "x" x $n'
+            """ % self.pid(2, "cfsd"))[2])
+        self.assertIn("No space", self.in_trial(2, "(fallocate -l 65M /dev/shm/big; rm /dev/shm/big)")[1])
+        self.assertEqual(self.lab.shell(2, "prlimit -p %s --fsize --noheadings -o HARD" % self.pid(2, "cfsd")).split(),
+                         [str(128 << 20)])
+        self.lab.shell(2, "seq 50000 >/proc/%s/fd/2" % self.pid(2, "cfsd"))
+        wait_for("the limit", lambda: "MUTED log" in self.trial_journal(2), 30)
+        self.assertLess(self.trial_journal(2).count("\n"), 700)
+
+    def test_a_second_trial_is_refused_and_leaves_the_first_alone(self):
+        self.assertIn("node1, node2, node3: a trial runs there already", self.trial("start --yes", status=1))
+        self.assertEqual({self.lab.unit(node, "quorate-trial") for node in self.lab.nodes()}, {"active"})
+
+
+@harness.long_only
+class Endings(TrialTest):
+    def test_a_pause_a_lost_write_and_stop(self):
+        lab = self.beside_corosync()
+        self.trial("start --yes --for 7d")
+        totemd = self.pid(2, "totemd")
+        lab.shell(2, "kill -STOP " + totemd)
+        wait_for("the drop", lambda: "EVENT dropped 2" in self.trial_journal(1), 60)
+        lab.shell(2, "kill -CONT " + totemd)
+        self.assertEqual(self.wait_report(r" (-|late token) +dropped node 2, which had paused(?s:.*)Raise token"), 0)
+        wait_for("an undone rename", lambda: self.in_trial(
+            1, "mv etc/pve/nodes/node3/count.* etc/pve/nodes/node3/count.1")[0] == 0, 60)
+        self.assertEqual(self.wait_report(r"Lost: [1-9]"), 1)
+        self.trial("stop")
+        self.assert_nothing_remains()
+        self.assertEqual(re.findall("Failed.*", self.trial("report", status=1)),
+                         ["Failed: Acknowledged writes were lost."])
+        self.assert_live_cluster_undisturbed()
+
+    def test_a_crash_and_a_trial_that_grows(self):
+        lab = self.beside_corosync()
+        self.trial("start --yes --for 1h")
+        lab.shell(2, "kill -ABRT " + self.pid(2, "totemd"))
+        self.assertEqual(self.wait_report(r"Crashes: 1(?s:.*)Failed: On node 2, totemd crashed"), 1)
+        self.assertEqual(self.in_trial(3, "for k in 1 2 3; do fallocate -l 100M var/$k; done"), (0, ""))
+        self.wait_report("Node 3 ended the trial, since its disk")
+        self.assert_nothing_remains([2, 3])
+        self.trial("stop")
+        self.assert_nothing_remains()
+        self.assert_live_cluster_undisturbed()
+
+    def test_expiry(self):
+        lab = self.beside_corosync()
+        self.assertIn("goes on watching", self.trial("start --yes --for 40s"))
+        self.assert_nothing_remains(seconds=120)
+        self.assertNotRegex(self.trial("report"), "so far|dropped node \\d|no quorum")
+
+        self.trial("start --yes --for 30s")
+        lab.shell(3, "systemctl kill -s STOP quorate-trial")
+        self.assert_nothing_remains(seconds=360)
+        self.assertIn("Node 3 left the trial early", self.trial("report", status=1))
+        self.assert_live_cluster_undisturbed()
+
+    def test_a_killed_command(self):
+        lab = self.beside_corosync()
+        for how, moment in ("KILL", "Go on?"), ("KILL", "is frozen"), ("INT", "is killed"), ("HUP", "is killed"):
+            answer = "sleep 600" if moment == "Go on?" else "echo yes"
+            lab.shell(1, "systemd-run -G -u user bash -c 'exec %s start --for 7d < <(%s) &>/root/trial/said'"
+                      % (TRIAL, answer))
+            self.stock[1].add("/root/trial/said")
+            wait_for(moment, lambda: moment in lab.run(1, "cat", "/root/trial/said", check=False), 200)
+            lab.shell(1, "kill -%s $(systemctl show --value -p MainPID user); rm /root/trial/said" % how)
+            self.assert_nothing_remains(seconds=90)
+            lab.wait_unit(1, "user", "inactive")
+        self.assertIn("The drill did not pass", self.trial("report", status=1))
+        self.assert_live_cluster_undisturbed()
+
+    def test_reboots(self):
+        lab = self.beside_corosync()
+        self.trial("start --yes --for 7d")
+        lab.shell(3, "journalctl --sync")
+        lab.reboot(3, power_cut=True)
+        lab.reboot(2)
+        lab.wait_members(lab.nodes(), 60)
+        self.assert_nothing_remains([2, 3])
+        self.assertEqual(self.wait_report(r"Node 2 left the trial early.*not rejoin(?s:.*)Node 3 left"), 1)
+        self.assertNotIn("Raise token", self.last_report)
+        self.trial("stop")
+        self.assert_nothing_remains()
+
+
+@harness.long_only
+class Refusals(TrialTest):
+    def test_each_obstacle(self):
+        lab = self.beside_corosync()
+        drop_in = "/run/systemd/system/service.d"
+        journal = "/run/systemd/journald.conf.d"
+        for make, undo, why in (
+                ("mount -t tmpfs -o size=1G tmpfs /var/tmp", "umount /var/tmp", "/var/tmp has less than 2 GiB free"),
+                ("mount -t tmpfs -o noexec tmpfs /var/tmp", "umount /var/tmp", "it runs no programs from /var/tmp"),
+                ("chmod 600 /dev/fuse", "chmod 666 /dev/fuse", "only root may open /dev/fuse"),
+                (r"mkdir -p %s; printf '[Service]\nRestrictNamespaces=~user' >%s/no.conf" % (drop_in, drop_in),
+                 "rm -r " + drop_in, "it forbids user namespaces"),
+                (r"mkdir %s; printf '[Journal]\nStorage=none' >%s/no.conf; systemctl restart systemd-journald"
+                 % (journal, journal), "rm -r %s; systemctl restart systemd-journald" % journal,
+                 "its journal does not keep"),
+                ("systemd-run -G -u other --socket-property=ListenDatagram=15406 true",
+                 "systemctl stop other.socket", "UDP port 15406 is in use"),
+                (r"systemctl stop corosync; sed -i 's/^totem {/&\ninterface {\nmcastport: 15400\n}/' " + machines.CONF,
+                 "sed -i s/15400/5405/ " + machines.CONF, "port 15405 is too near to corosync's port 15400"),
+                ("systemctl stop ssh", "systemctl start ssh", "root cannot log in")):
+            with self.subTest(why):
+                lab.shell(2, make + "; systemctl daemon-reload")
+                said = self.trial("start --yes", status=1)
+                lab.shell(2, undo + "; systemctl daemon-reload")
+                self.assertRegex(said, r"\AProblem: node2: %s.*\nFailed: nothing was changed.*\n\Z" % why)
+                self.assertNotIn("--without", said)
+                self.assert_nothing_remains()
+        self.assertIn("node1, node2, node3: port 5410 is too near", self.trial("start --yes --port 5410", status=1))
+
+        lab.shell(3, "nft 'add table inet t; add chain inet t in { type filter hook input priority 0; };"
+                     "add rule inet t in udp dport 15405-15406 drop'")
+        self.assertRegex(self.trial("start --yes", status=1), "no cluster formed.*UDP port 15405 to 15406")
+        self.assert_nothing_remains()
+
+
+@harness.long_only
+class Journal(TrialTest):
+    def test_the_check_lists_a_late_token(self):
+        lab = self.beside_corosync()
+        lab.shell(3, "systemctl kill -s STOP corosync")
+        wait_for("a late token", lambda: "Token has not been" in lab.daemon_log(1, "totemd"), 30)
+        lab.shell(3, "systemctl kill -s CONT corosync")
+        lab.wait_members(lab.nodes(), 60)
+        self.assertRegex(self.move("/root/trial/usr/sbin/quorate-move check"),
+                         r"node3: the journal reaches back only to .*\n  .*  at least \d+\.\d s late on .*node1.*\n"
+                         r"At these moments, Quorate might have dropped a node.*\n\nPassed")
+
+
+@harness.long_only
+@unittest.skipUnless(os.environ.get("PMXCFS"), "needs PMXCFS=PROGRAM")
+class BesidePmxcfs(TrialTest):
+    """The trial watches for QUORATE_MINUTES."""
+
+    def start_pmxcfs(self, node):
+        """It brings along the libraries of this host that the machine lacks."""
+        lab, machine, program = self.lab, self.lab.booted[node], os.environ["PMXCFS"]
+        own = lab.shell(node, "mkdir -p /opt/pmxcfs /etc/pve; ldconfig -p")
+        for name, path in re.findall(r"(\S+) => (/\S+)", subprocess.check_output(["ldd", program], text=True)):
+            if name + " (" not in own:
+                shutil.copy(path, machine.path("/opt/pmxcfs/" + name))
+        shutil.copy(program, machine.path("/opt/pmxcfs/pmxcfs"))
+        lab.shell(node, "systemd-run -u pmxcfs -E LD_LIBRARY_PATH=/opt/pmxcfs /opt/pmxcfs/pmxcfs -f")
+
+    def watch(self, count, **options):
+        lab = self.beside_corosync(count, **options)
+        for node in lab.nodes():
+            self.start_pmxcfs(node)
+            lab.write(node, "/root/ha.pl", HA_WRITES)
+        for node in lab.nodes():
+            ready = """[ $(grep -c '"online": 1' /etc/pve/.members) = %d ] && touch /etc/pve/probe""" % count
+            wait_for("pmxcfs", lambda: lab.attempt(node, "sh", "-c", ready)[0] == 0, 90)
+            lab.shell(node, "systemd-run -u ha -p StandardOutput=file:/root/rounds perl /root/ha.pl node%d" % node)
+            wait_for("HA's writes", lambda: "ok" in lab.run(node, "cat", "/root/rounds", check=False), 30)
+        self.take_stock()
+        minutes = int(os.environ.get("QUORATE_MINUTES", "2"))
+        self.trial("start --yes --for %dm" % minutes)
+        for node in lab.nodes():
+            lab.wait_unit(node, "quorate-trial", "inactive", 60 * minutes + 120)
+        self.trial("report")
+        self.assert_live_cluster_undisturbed()
+        rounds = [line for node in lab.nodes() for line in lab.run(node, "cat", "/root/rounds").splitlines()]
+        harness.record("trial", "%d nodes, %d minutes" % (count, minutes), "%d rounds of HA on pmxcfs" % len(rounds))
+        self.assertEqual(set(rounds), {"ok"})
+        self.assertGreater(len(rounds), 30 * minutes * count)
+        for node in lab.nodes():  # pmxcfs's own database comes and goes
+            self.stock[node] |= {path for path in self.inventory(node) if path.startswith("/var/lib/pve-cluster/")}
+        self.assert_nothing_remains()
+
+    def test_three_nodes(self):
+        self.watch(3)
+
+    def test_a_pair_with_a_device(self):
+        self.watch(2, device=True)
+
+
+if __name__ == "__main__":
+    unittest.main()
