@@ -52,6 +52,7 @@ is_directory = own("mode", "d.*")
 STORED = r"/etc/pve/(?!\.|(local|lxc|openvz|qemu-server)$).+"
 MTIME, ACCESS = "atime|mtime", "mode|owner"
 RANDOM, RESTARTED = r"random calls \d+", "node 2's filesystem returns .*"
+RETURNED = "node 2's filesystem returns to the cluster"
 KEYS_SET = "set (?!totem.config_version).*|read-only keys|delete totem.token"
 
 ADMITTED = [
@@ -85,6 +86,11 @@ ADMITTED = [
     call(FILES, "releasing a lock", "rmdir priv/lock/b", "ok > EACCES"),
     call(MANUAL, "`mount-point`", r"\w+ stray.*|(chmod|chown) \. .*|\$ .* mv /etc/pve .*",
          "(1|ok) > (EPERM|ENOENT)|exit 0 > exit 1", "the others work after SIGTERM"),
+
+    # The other two nodes have served all along, so the change made in local mode loses.
+    Entry(MANUAL, "`two-histories`", "/etc/pve/repair", ".*", ".+ > -", RETURNED),
+    Entry(MANUAL, "`two-histories`", "/etc/pve", "names", "new > -|- > new", RETURNED,
+          lambda each, facts: (each.seen == "new") == (each.node == 2)),
 
     # pve2
     Entry(PVE2, "`online` in `.members`", r'\.members "node\d"', "line", r'(.*"online": )1(.*) > \1[0]\2',
