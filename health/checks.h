@@ -30,6 +30,8 @@ void check_device(const Facts& facts, Findings& found);
 void check_sleep(const Facts& facts, Findings& found);
 void check_pmxcfs(const Facts& facts, Findings& found);
 void check_files(const Facts& facts, Findings& found);
+// Whether the node is renamed everywhere but in the running system.
+[[nodiscard]] bool takes_new_name_at_boot(const HostFacts& host);
 void check_host(const Facts& facts, Findings& found);
 void check_reboot(const Facts& facts, Findings& found);
 void check_join(const Facts& facts, Findings& found);

@@ -76,9 +76,10 @@ struct LoginFacts {
 };
 
 struct HostFacts {
-    // The first two are host names up to the first dot.
+    // The first four are host names up to the first dot.
     std::string name{};
-    std::string name_at_boot{};
+    std::string stored_name{};    // in /etc/hostname
+    std::string name_at_boot{};   // the same, if systemd is there to set it
     std::string listed_name{};    // in the node list
     std::string connect_error{};  // of a ring daemon that runs, but refuses clients
     bool ring_is_busy = false;    // the ring daemon gives no answer, but its process does run
@@ -96,9 +97,10 @@ struct HostFacts {
     LoadFacts load{};
     MountFacts mount{};
     std::vector<PathFacts> bad_paths{};
-    std::string unfinished_join{};  // the command that finishes it
-    std::string guests_backup{};    // of that join, if it keeps guests
-    bool unfinished_apply = false;  // `pvecm config apply -offline` has left its journal
+    std::string unfinished_join{};    // the command that finishes it
+    std::string guests_backup{};      // of that join, if it keeps guests
+    bool unfinished_apply = false;    // `pvecm config apply -offline` has left its journal
+    std::string unfinished_rename{};  // the new name of a `pvecm rename` that has not ended
 };
 
 }  // namespace health

@@ -30,6 +30,20 @@ bool has_directory(const MountFacts& mount, const std::string& name) {
     return std::ranges::count(mount.node_directories, name) != 0;
 }
 
+// Its steps leave this host's corosync.conf different from the cluster's for a while.
+void add_unfinished_rename(const Facts& facts, Findings& found) {
+    std::erase_if(found, [](const Finding& finding) {
+        return finding.cause == Cause::kConfigUnused && finding.variant == "edited";
+    });
+    const std::string& name = facts.host.unfinished_rename;
+    found.insert(found.begin(),
+                 {.cause = Cause::kRenamed,
+                  .nodes = {facts.self},
+                  .variant = "unfinished",
+                  .detail = name,
+                  .remedy = {{facts.self, "pvecm rename " + totem::shell_word(name)}}});
+}
+
 // Proxmox VE makes a directory for a new host name by itself, and the guests stay in the old one.
 void check_name(const Facts& facts, Findings& found) {
     const HostFacts& host = facts.host;
@@ -37,11 +51,21 @@ void check_name(const Facts& facts, Findings& found) {
     const bool listed =
         has_directory(host.mount, host.listed_name) || host.name == host.listed_name;
     const std::string& known = listed ? host.listed_name : served;
-    if (host.name != known) {
+    if (!host.unfinished_rename.empty()) {
+        add_unfinished_rename(facts, found);
+    } else if (takes_new_name_at_boot(host)) {
         found.push_back({.cause = Cause::kRenamed,
                          .nodes = {facts.self},
-                         .detail = known,
-                         .readings = {{.text = host.name}}});
+                         .variant = "reboot",
+                         .detail = host.stored_name});
+    } else if (host.name != known) {
+        const std::string from = listed ? "" : " -from " + totem::shell_word(known);
+        found.push_back(
+            {.cause = Cause::kRenamed,
+             .nodes = {facts.self},
+             .detail = known,
+             .readings = {{.text = host.name}},
+             .remedy = {{facts.self, "pvecm rename " + totem::shell_word(host.name) + from}}});
     } else if (served != known) {
         found.push_back(
             {.cause = Cause::kRenamed, .nodes = {facts.self}, .variant = "cfsd", .detail = served});
@@ -99,6 +123,13 @@ void check_shared_interface(const Facts& facts, NodeId peer, Findings& found) {
 }
 
 }  // namespace
+
+// Without a node list, only the missing old directory shows that the files have moved.
+bool takes_new_name_at_boot(const HostFacts& host) {
+    return host.stored_name != host.name && has_directory(host.mount, host.stored_name) &&
+           (host.listed_name.empty() ? !has_directory(host.mount, host.name)
+                                     : host.listed_name == host.stored_name);
+}
 
 void check_routes(const Facts& facts, Findings& found) {
     Findings routes;

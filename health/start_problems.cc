@@ -116,7 +116,8 @@ Findings reboot_obstacles(const Facts& facts) {
         }
     }
     if (!host.name_at_boot.empty() && host.name_at_boot != host.mount.served_name &&
-        host.name_at_boot != host.listed_name && host.mount.has_nodes) {
+        host.name_at_boot != host.listed_name && host.mount.has_nodes &&
+        !takes_new_name_at_boot(host)) {
         add("name", host.name_at_boot, {});
     }
     check_device_certificates(facts, found);

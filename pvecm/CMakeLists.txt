@@ -28,6 +28,8 @@ quorate_shell(pvecm_commands
     history/directory_revert.cc history/file_lock.cc history/removal_run.cc backup/file_listing.cc
     commands/explain.cc diagnosis/sources.cc diagnosis/views.cc diagnosis/watch.cc
     offline/journal.cc offline/node_check.cc offline/node_steps.cc offline/offline_change.cc
+    commands/rename.cc rename/host_refusals.cc rename/mentions.cc rename/node_files.cc rename/refusals.cc
+    rename/request.cc rename/steps.cc
     DEPENDS cfs_backup cfs_control reconfig_change totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health totemctl_notify)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)
@@ -40,10 +42,11 @@ target_compile_definitions(pvecm_commands PRIVATE QUORATE_RELEASE="${PROJECT_VER
 quorate_shell(pvecm_channel remote/channel.cc remote/message.cc DEPENDS totem_seal)
 target_link_libraries(pvecm_commands PUBLIC pvecm_channel)
 
-# What a joining node takes along. It stands apart for the same reason.
+# What a joining node takes along, and the texts that a rename edits. It stands apart for the same reason.
 quorate_shell(pvecm_guests
     guests/consequences.cc guests/definitions.cc guests/firewall.cc guests/guest.cc guests/named_files.cc
-    guests/plan.cc guests/storage_place.cc guests/storages.cc guests/text.cc DEPENDS cfs_core)
+    guests/plan.cc guests/storage_place.cc guests/storages.cc guests/text.cc
+    rename/host_files.cc rename/places.cc DEPENDS cfs_core)
 target_compile_options(pvecm_guests PRIVATE -Og)
 target_link_libraries(pvecm_guests PRIVATE nlohmann_json::nlohmann_json)
 target_link_libraries(pvecm_commands PUBLIC pvecm_guests)

@@ -46,6 +46,7 @@ struct Context {
     std::string proxmox_pvecm{};       // Proxmox's own program; empty: this is no Proxmox VE
     // Shows whether cfsd is enabled or masked.
     std::string units = "/etc/systemd/system";
+    std::string root{};          // before the paths of the host's other files, such as /etc/hosts
     std::string tool = "pvecm";  // totemctl runs this program for sleep and wake
 };
 

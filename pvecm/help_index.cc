@@ -63,6 +63,7 @@ std::span<const HelpGroup> help_groups() {
           {"add", "join this node to a cluster", "pve1 -link0 192.0.2.2"},
           {"delnode", "remove another node for good", "pve3"},
           {"leave", "separate this node from its cluster"},
+          {"rename", "give this node a new name", "pve4"},
           {"sleep", "let a node be switched off while the others keep quorum", "pve3"},
           {"wake", "end a node's sleep without a reboot", "pve3"},
           {"expected", "set the expected votes, for quorum after nodes have failed", "1"},

@@ -168,7 +168,8 @@ int run_program(Context& context, std::span<const std::string> words) {
         return kFailed;
     }
     if (const auto proxmox = Proxmox::of(context); proxmox && pmxcfs_is_in_charge(context)) {
-        const bool only_ours = command.name == "leave" || command.name == "qdevice repair" ||
+        const bool only_ours = command.name == "leave" || command.name == "rename" ||
+                               command.name == "qdevice repair" ||
                                (values && values->find("archive") != nullptr);
         if (!only_ours && std::ranges::count(kProxmoxCommands, command.name) != 0) {
             return proxmox->run({words.begin(), words.end()}, context.err);

@@ -29,6 +29,7 @@ std::span<const Command> commands() {
         list.push_back(create_command());
         list.push_back(delnode_command());
         list.push_back(leave_command());
+        list.push_back(rename_command());
         list.push_back(updatecerts_command());
         list.push_back(expected_command());
         list.push_back(explain_command());

@@ -40,6 +40,7 @@ namespace pvecm {
 [[nodiscard]] Command nodes_command();
 [[nodiscard]] Command preflight_command();
 [[nodiscard]] Command remote_command();
+[[nodiscard]] Command rename_command();
 [[nodiscard]] Command sleep_command();
 [[nodiscard]] Command wake_command();
 [[nodiscard]] Command status_command();

@@ -9,6 +9,7 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/node_list.h"
+#include "pvecm/rename/mentions.h"
 #include "totem/config/device.h"
 
 namespace pvecm {
@@ -80,6 +81,28 @@ bool keeps_device_paused(Context& context, const Values& values) {
     return !dialog::agrees(context, {question});
 }
 
+enum class Listing : std::uint8_t { kAll, kReplication, kRest };
+
+// Nothing is edited: without its last node, a storage or job would apply to all nodes, and a
+// replacement often gets the same name.
+void list_mentions(Context& context, const std::string& node, Listing listing) {
+    const std::string name(renaming::short_name(node));
+    if (!is_node_name(name) || totem::config::IpAddress::parse(node)) {
+        return;
+    }
+    auto mentions = renaming::find_mentions(context, name);
+    std::erase_if(mentions, [&](const renaming::Mention& one) {
+        return listing ==
+               (one.place->path == "replication.cfg" ? Listing::kRest : Listing::kReplication);
+    });
+    context.err << renaming::mentions_text(
+        listing == Listing::kReplication
+            ? "These replication jobs name " + name +
+                  ". 'pvesr delete ID' needs their target; without it, add --force:"
+            : "These lines still name " + name + ". Edit them, unless a new node gets that name:",
+        mentions);
+}
+
 Error delete_node(Context& context, const Values& values) {
     const auto view = view_of_cluster(context);
     const auto file = view ? read_shared_config(context) : totem::Unexpected{view.error()};
@@ -98,7 +121,11 @@ Error delete_node(Context& context, const Values& values) {
                          StagedChange::was_interrupted(context, removal_subject(given)) ||
                          std::ranges::count(view->listed, name, &ListedNode::name) != 0;
     if (node == nullptr && !remains) {
+        list_mentions(context, name, Listing::kAll);
         return "Node/IP: " + given + " is not a known host of the cluster.";
+    }
+    if (node != nullptr) {
+        list_mentions(context, name, Listing::kReplication);
     }
     const bool is_off = node != nullptr && only_missing_node(*view, id);
     if (Error error = is_off ? confirm_is_off(context, values, name) : std::nullopt) {
@@ -117,6 +144,7 @@ Error delete_node(Context& context, const Values& values) {
     } else {
         fit_device_to_nodes(context, context.out);
     }
+    list_mentions(context, name, node != nullptr ? Listing::kRest : Listing::kAll);
     return std::nullopt;
 }
 

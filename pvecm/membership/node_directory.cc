@@ -5,7 +5,9 @@
 #include <system_error>
 
 #include "pvecm/cfsd.h"
+#include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
+#include "totemctl/health/stored_names.h"
 
 namespace pvecm::membership {
 
@@ -37,6 +39,12 @@ Error check_not_renamed(Context& context, const View& view) {
     for (const ListedNode& node : view.listed) {
         listed = node.id == view.self ? node.name : listed;
     }
+    const auto stored = totemctl::health::read_stored_names(context.root);
+    if (!stored.staged.empty()) {
+        return "the rename of this node has not finished. Unless it is still running, run: "
+               "pvecm rename " +
+               totem::shell_word(stored.staged);
+    }
     std::error_code ignored;
     if (!is_node_name(listed) || listed == host ||
         !fs::exists(node_directory(context, listed), ignored)) {
@@ -44,8 +52,10 @@ Error check_not_renamed(Context& context, const View& view) {
     }
     return "this host is named '" + host + "', but the cluster knows it as '" + listed +
            "', and its files are in " + node_directory(context, listed).string() +
-           ". Change the host name back. To rename the node, then follow 'Rename a node' in "
-           "Quorate's guide.md";
+           (stored.at_boot == listed
+                ? ". It gets that name at its next boot, so reboot it"
+                : ". Change the host name back, or keep it with: pvecm rename " +
+                      totem::shell_word(host));
 }
 
 fs::path mount_of(const Context& context) {

@@ -23,7 +23,8 @@ using Error = std::optional<std::string>;
 [[nodiscard]] std::string local_node_name(Context& context);
 // An error unless the host name can name a node.
 [[nodiscard]] Error check_host_name(Context& context);
-// An error if the node list has this node under another name, which has a directory.
+// An error if the node list has this node under another name, which has a directory, or if a
+// rename has not finished.
 [[nodiscard]] Error check_not_renamed(Context& context, const View& view);
 
 [[nodiscard]] std::filesystem::path mount_of(const Context& context);

@@ -29,6 +29,8 @@ NAMED_FILES = {
 }
 # It needs a fourth machine, and has a case of its own.
 WITH_DEVICE = "Change a cluster that has a quorum device"
+# It ends with a node of another name, and has a case of its own too.
+RENAME = "Rename a node"
 
 
 @harness.long_only
@@ -39,7 +41,7 @@ class Guide(booted_machines.BootedTest):
         self.lab = self.booted(3, networks=3)
         hooks = {name for name in dir(self) if name.startswith(("before_", "after_"))}
         for heading, text in shown.sections(shown.read(shown.GUIDE)).items():
-            if heading == WITH_DEVICE:
+            if heading in (WITH_DEVICE, RENAME):
                 continue
             before, after = (when + heading.lower().replace(" ", "_") for when in ("before_", "after_"))
             hooks -= {before, after}
@@ -72,6 +74,36 @@ class Guide(booted_machines.BootedTest):
         lab.shell(4, "systemctl stop cfsd totemd")
         play(shrink, [1, 2], "Quorate Qdevice")
 
+    def test_the_section_on_renaming(self):
+        lab = self.lab = self.booted(2, networks=2)
+        lab.install()
+        lab.pvecm(1, "create", "lab", "-start", "-transport", "knet", *lab.links(1))
+        lab.pvecm(2, "add", lab.address(1), *lab.links(2))
+        lab.shell(2, "sed -i /^10.99.0.4/d /etc/hosts")
+        for path, text in NAMED_FILES.items():
+            lab.succeed(2, "install", "-D", "/dev/stdin", "/etc/pve/" + path.replace("NAME", "node2"),
+                        typed=text.replace("NAME", "node2"))
+        with_command, by_hand = re.split(r"(?m)^### ", shown.sections(shown.read(shown.GUIDE))[RENAME])
+        self.follow_all(with_command)
+        self.assert_named("node4")
+        lab.pvecm(2, "rename", "node2", "-yes")
+        lab.reboot(2, power_cut=True)
+        self.assert_named("node2")
+        self.follow_all(by_hand)
+        self.assert_named("node4")
+
+    def assert_named(self, name):
+        self.wait_whole([1, 2])
+        for path, text in NAMED_FILES.items():
+            follow(self, self.lab, shown.Step(1, "cat /etc/pve/" + path.replace("NAME", name),
+                                              text.replace("NAME", name)))
+        self.assertEqual(self.lab.shell(1, "ls /etc/pve/nodes"), "node1\n%s\n" % name)
+        guests = json.loads(self.lab.shell(1, "cat /etc/pve/.vmlist"))["ids"]
+        self.assertEqual({vmid: guest["node"] for vmid, guest in guests.items()}, {"200": name, "201": name})
+        self.assertEqual(self.lab.shell(2, "hostname; ls /etc/pve/qemu-server/"), name + "\n200.conf\n")
+        self.assertRegex(self.lab.pvecm(1, "nodes"), r"2 +1 " + name)
+        self.assertNotIn('"renamed"', self.lab.attempt(2, "pvecm", "explain", "-json")[1])
+
     def follow_all(self, text):
         for step in shown.steps(text):
             print("node%d# %s" % (step.node, step.command), flush=True)
@@ -85,9 +117,11 @@ class Guide(booted_machines.BootedTest):
         elif step.command.startswith("pvecm conflict keep"):
             self.lab.wait_writable(self.lab.nodes())
             wait_for("saved changes", lambda: "Changes were saved" in self.lab.pvecm(1, "status"), 20)
+        elif step.command == "systemctl reboot":
+            self.lab.booted[step.node].boot()
+            self.lab.enter(step.node)
         elif "/etc/hostname" in step.command:
             self.lab.reboot(step.node)
-            self.lab.wait_unit(step.node, "cfsd")
 
     def wait_alone(self, node):
         wait_for("node%d alone" % node, lambda: self.lab.files_status(node).get("obstacle") == "no-quorum"
@@ -214,39 +248,6 @@ class Guide(booted_machines.BootedTest):
     def after_separate_a_node_without_reinstalling(self):
         self.wait_whole([1])
         self.lab.shell(2, "echo mine >/etc/pve/hello")
-
-    def prepare_renaming(self):
-        self.lab.shell(2, "sed -i /^10.99.0.4/d /etc/hosts; rm -f /root/before-rename.db")
-        for path, text in NAMED_FILES.items():
-            self.lab.succeed(2, "install", "-D", "/dev/stdin", "/etc/pve/" + path.replace("NAME", "node2"),
-                             typed=text.replace("NAME", "node2"))
-
-    def assert_renamed(self, node):
-        for path, text in NAMED_FILES.items():
-            follow(self, self.lab, shown.Step(node, "cat /etc/pve/" + path.replace("NAME", "node4"),
-                                              text.replace("NAME", "node4")))
-        self.assertEqual(self.lab.shell(node, "ls /etc/pve/nodes"), "node1\nnode4\n")
-        guests = json.loads(self.lab.shell(node, "cat /etc/pve/.vmlist"))["ids"]
-        self.assertEqual({vmid: guest["node"] for vmid, guest in guests.items()},
-                         {"100": "node1", "200": "node4", "201": "node4"})
-        self.assertEqual(self.lab.shell(2, "ls /etc/pve/qemu-server/"), "200.conf\n")
-
-    def before_rename_a_node(self):
-        """node2 is in no cluster now, so it is renamed as a lone node first. Then a new node2 becomes a member."""
-        self.prepare_renaming()
-        text = shown.sections(shown.read(shown.GUIDE))["Rename a node"]
-        self.follow_all(re.sub(r"(?ms)^\*\*\d\. A member .*?(?=^\*\*\d\.)", "", text))
-        self.assert_renamed(2)
-        self.lab.shell(2, "sed -i s/node4/node2/ /etc/hostname /etc/hosts; hostname node2")
-        self.reinstall(2)
-        self.lab.shell(2, "pvecm add 10.99.0.1 -link0 10.99.2.2 -link1 10.99.1.2")
-        self.wait_whole([1, 2])
-        self.prepare_renaming()
-
-    def after_rename_a_node(self):
-        self.wait_whole([1, 2])
-        self.assert_renamed(1)
-        self.assertRegex(self.lab.pvecm(1, "nodes"), r"2 +1 node4")
 
     def after_troubleshooting(self):
         self.lab.shell(1, "rm -r /etc/pve/nodes/node1; pvecm updatecerts")

@@ -40,6 +40,7 @@ HARMLESS = {
     "status", "nodes", "explain", "link status", "qdevice status", "report", "notify on", "notify off", "notify status",
     "notify test", "health", "metrics", "preflight", "config check", "log", "diff", "show", "backup", "conflict show",
     "wait-quorum", "keygen", "mtunnel", "apiver", "help"}
+CUT_ELSEWHERE = {"rename"}  # by rename_test.py, whose disks have the host's name too
 
 
 @dataclasses.dataclass
@@ -251,7 +252,7 @@ class Table(unittest.TestCase):
     def test_each_command_has_a_row_or_is_harmless(self):
         text = subprocess.run([harness.PVECM, "help"], text=True, capture_output=True, check=True).stdout
         commands = re.findall(r"(?m)^  (\S+(?: \S+)?)  +\S", text)
-        self.assertCountEqual(commands, [*{name_of(row.command) for row in ROWS.values()}, *HARMLESS])
+        self.assertCountEqual(commands, [*{name_of(row.command) for row in ROWS.values()}, *HARMLESS, *CUT_ELSEWHERE])
 
 
 class PowerCuts(health_lab.HealthTest):

@@ -39,6 +39,7 @@ TABLE = {
         Row("revert /etc/pve -dry-run -yes", "create: /etc/pve/gone/file", status=0),
         Row("revert note -dry-run", "-dry-run is for a directory"),
         Row("leave -purge", "Separate node1", "commands/leave.cc"),
+        Row("rename other", "Rename node1 to other?", "commands/rename.cc"),
         Row("sleep node2", "Put node2 to sleep?", "commands/sleep.cc"),
         Row("add node1 -keep-guests", "Join cluster 'lab'?", "membership/join.cc", node=3),
     ],
@@ -55,7 +56,9 @@ TABLE = {
     "device and quorum": [Row("delnode node2 -purge", "still reaches qnetd", "commands/delnode.cc")],
     # This question is only about the directory, and the node is removed anyway.
     "directory": [Row("delnode node2", "Also delete /etc/pve/nodes/node2", "commands/delnode.cc", status=0)],
-    # So is this one only about the device.
+    # The node is renamed already, and only the reboot is left.
+    "renamed": [Row("rename other", "Reboot it now?", "commands/rename.cc", status=0)],
+    # This one is only about the device.
     "paused device": [Row("delnode node3 -purge", "Resume the QDevice?", "commands/delnode.cc", status=0)],
 }
 ROWS = [row for rows in TABLE.values() for row in rows]
@@ -141,6 +144,8 @@ class Unconfirmed(machines.MachinesTest):
         lab.shell(3, "mkdir -p /etc/pve/nodes/node3/lxc; echo 'memory: 512' >/etc/pve/nodes/node3/lxc/101.conf")
         self.play("healthy")
         self.play("directory", NODES)
+        lab.pvecm(1, "rename", "other", "-yes")
+        self.play("renamed")
 
     def test_a_pair_that_is_cut_and_writes_on_both_sides(self):
         lab = self.pair("  files_follow_quorum: yes\n")

@@ -1,6 +1,7 @@
 // Problems that have several causes, each of which needs another command.
 #include <gtest/gtest.h>
 
+#include "health/checks.h"
 #include "tests/health/clusters.h"
 
 namespace health::health_test {
@@ -31,6 +32,31 @@ TEST(Remedies, AnOlderFileInTheClusterIsNeverInstalled) {
             EXPECT_EQ(problems_of(facts), "config_not_in_use/older 1: 1 pvecm config apply HOST");
         }
     }
+}
+
+TEST(Remedies, ARenameIsFinishedByItsCommandAndThenByAReboot) {
+    Facts facts = with_files({5, 5, 5}, 5, 5, true);
+    HostFacts& host = facts.host;
+    host.name = host.listed_name = host.stored_name = "old";
+    host.mount = {.bytes_max = 1 << 27, .files_max = 1000, .served_name = "old", .has_nodes = true};
+    host.mount.node_directories = {"new"};
+    host.unfinished_rename = "new";
+    EXPECT_EQ(problems_of(facts), "renamed/unfinished 1: 1 pvecm rename new");
+
+    facts.config.differs = false;
+    host.unfinished_rename = "";
+    host.stored_name = host.name_at_boot = "new";
+    for (const char* listed_name : {"new", ""}) {
+        host.listed_name = listed_name;
+        EXPECT_EQ(problems_of(facts), "renamed/reboot 1: 1 systemctl reboot");
+        EXPECT_TRUE(reboot_obstacles(facts).empty());
+    }
+
+    host.name = "new";
+    host.mount.node_directories = {"old"};
+    EXPECT_EQ(problems_of(facts), "renamed 1: 1 pvecm rename new -from old");
+    host.listed_name = "old";
+    EXPECT_EQ(problems_of(facts), "renamed 1: 1 pvecm rename new");
 }
 
 TEST(Remedies, AnEditOnTheHostIsUndoneWhateverItsVersion) {

@@ -7,4 +7,5 @@ quorate_test(pvecm_test
     small_commands_test.cc dialog_test.cc
     restore_plan_test.cc revert_test.cc redaction_test.cc
     explain_test.cc guests_test.cc guests_indirect_test.cc join_journal_test.cc sleep_refusal_test.cc
+    rename_places_test.cc rename_test.cc
     DEPENDS pvecm_commands)

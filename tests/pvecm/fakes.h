@@ -235,6 +235,7 @@ class Program {
                                .shared_config_path = directory / "pve/corosync.conf"};
         context.var_lib = directory / "var";
         context.units = directory / "units";
+        context.root = directory / "root";
         return context;
     }
     // The exit status; what it wrote is in out and err.

@@ -180,9 +180,8 @@ void probe_starts(const Sources& sources, ::health::Facts& facts) {
     if (facts.votes.device != 0) {
         host.daemons.push_back(probe_unit(sources, "corosync-qdevice"));
     }
-    if (const Words name = words_of(text_or_empty("/etc/hostname"));
-        name.size() == 1 && systemd_runs()) {
-        host.name_at_boot = name.front().substr(0, name.front().find('.'));
+    if (systemd_runs()) {
+        host.name_at_boot = host.stored_name;
     }
 }
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "totemctl/health/mount_probe.h"
+#include "totemctl/health/stored_names.h"
 
 namespace totemctl::health {
 
@@ -43,6 +44,11 @@ void read_unfinished_join(const Sources& sources, ::health::Facts& facts) {
         facts.host.bad_paths, [](const ::health::PathFacts& path) { return path.error.empty(); });
     if (!sources.whole_stack || disk_hangs) {
         return;
+    }
+    if (is_this_host(sources)) {
+        const StoredNames names = read_stored_names();
+        facts.host.stored_name = names.at_boot;
+        facts.host.unfinished_rename = names.staged;
     }
     facts.host.unfinished_apply = has_unfinished_apply(sources);
     Keys journal = journal_fields(text_or_empty(sources.var_lib + "/pve-cluster/unfinished-join"));

@@ -54,6 +54,7 @@ def the_host_is_renamed(t):
     t.assertEqual(t.expect(1, "renamed")["readings"], ["The host name is now other."])
     t.systemctl(1, "restart", "cfsd")
     t.assertIn("back to node1", t.expect(1, "renamed")["advice"])
+    t.assertIn("pvecm rename other", t.text(1))
     t.lab.shell(1, "hostname node1")
 
 

@@ -1,8 +1,10 @@
 // The files that `pvecm add -keep-guests` compares: a plan that was carried out leaves nothing to
-// do.
+// do. `pvecm rename` reads the same files.
 #include <array>
 
 #include "pvecm/guests/plan.h"
+#include "pvecm/rename/host_files.h"
+#include "pvecm/rename/places.h"
 #include "tests/fuzz/target.h"
 
 namespace fuzz::guests {
@@ -13,7 +15,22 @@ namespace {
 constexpr std::array kPaths{"storage.cfg", "firewall/cluster.fw", "mapping/pci.cfg",
                             "firewall/100.fw", "nodes/new/qemu-server/100.conf"};
 
+// Renaming a node back gives the text from before.
+void rename_in(const std::string& text) {
+    namespace renaming = pvecm::renaming;
+    for (const renaming::Place& place : renaming::places()) {
+        const auto matches = renaming::matches_in(place, text, "new");
+        if (matches && place.action == renaming::Action::kEdit) {
+            const std::string renamed = renaming::with_new_name(text, *matches, "new", "old");
+            TOTEM_CHECK(renaming::with_new_name(renamed, *matches, "old", "new") == text);
+        }
+    }
+    const std::string hosts = renaming::hosts_with_new_name(text, "new", "old");
+    TOTEM_CHECK(renaming::hosts_with_new_name(hosts, "new", "old") == hosts);
+}
+
 void run(Bytes input) {
+    rename_in(std::string(as_text(input)));
     pvecm::guests::Files own;
     pvecm::guests::Files cluster;
     const Buffers texts = split(input);

@@ -1,0 +1,100 @@
+#include "pvecm/rename/node_files.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <system_error>
+
+#include "pvecm/conflict/file_writer.h"
+
+namespace pvecm::renaming {
+
+namespace fs = std::filesystem;
+using membership::Error;
+
+namespace {
+
+// `path` is below a node's directory. HA writes its status under a temporary name first.
+bool is_generated(const std::string& path) {
+    return path == "pve-ssl.key" || path == "pve-ssl.pem" || path == "ssh_known_hosts" ||
+           path == "lrm_status" || path.starts_with("lrm_status.tmp.");
+}
+
+std::vector<std::string> names_in(const fs::path& directory) {
+    std::vector<std::string> names;
+    std::error_code error;
+    for (fs::directory_iterator at(directory, error), end; at != end; at.increment(error)) {
+        names.push_back(at->path().filename());
+    }
+    std::ranges::sort(names);
+    return names;
+}
+
+Error remove_generated(const FileWriter& tree, const std::string& directory) {
+    for (const std::string& name : names_in(tree.root() + directory)) {
+        const std::string path = fs::path(directory) / name;
+        if (const int error = is_generated(name) ? tree.remove(path) : 0;
+            error != 0 && error != ENOENT) {
+            return "cannot remove '" + tree.root() + path + "' - " + write_error_text(error);
+        }
+    }
+    return std::nullopt;
+}
+
+// Each guest changes its directory in one rename, so it is always in exactly one.
+// NOLINTNEXTLINE(misc-no-recursion): as deep as the directories that exist on both sides
+Error merge_into(FileWriter& tree, const std::string& from, const std::string& to) {
+    if (!tree.is_directory(from) || !tree.is_directory(to)) {
+        const int error = tree.move(from, to);
+        return error == 0 ? Error{}
+                          : "cannot move '" + tree.root() + from + "' to '" + tree.root() + to +
+                                "' - " + write_error_text(error);
+    }
+    const bool is_node = fs::path(from).parent_path() == "/nodes";
+    for (const std::string& name : names_in(tree.root() + from)) {
+        if (Error error = is_node && is_generated(name)
+                              ? Error{}
+                              : merge_into(tree, fs::path(from) / name, fs::path(to) / name)) {
+            return error;
+        }
+    }
+    // Proxmox's running services may write there again. The caller looks for what matters.
+    static_cast<void>(tree.remove(from));
+    return std::nullopt;
+}
+
+}  // namespace
+
+std::vector<std::string> own_files_of(const Context& context, const std::string& node) {
+    const fs::path directory = membership::node_directory(context, node);
+    std::vector<std::string> paths;
+    std::error_code error;
+    for (fs::recursive_directory_iterator at(directory, error), end; at != end;
+         at.increment(error)) {
+        const std::string path = at->path().lexically_relative(directory);
+        if (!is_generated(path) && !at->is_directory(error)) {
+            paths.push_back(path);
+        }
+    }
+    std::ranges::sort(paths);
+    return paths;
+}
+
+Error move_node_files(Context& context, const std::string& from, const std::string& to) {
+    FileWriter tree(membership::mount_of(context), FileWriter::Target::kMount);
+    const std::string source = "/nodes/" + from;
+    const std::string target = "/nodes/" + to;
+    Error error = remove_generated(tree, source);
+    if (!error && membership::local_node_name(context) != to) {
+        error = remove_generated(tree, target);
+    }
+    if (!error && tree.is_directory(source)) {
+        error = merge_into(tree, source, target);
+    }
+    if (const auto left = own_files_of(context, from); !error && !left.empty()) {
+        error = "'" + tree.root() + source + '/' + left.front() + "' was written meanwhile";
+    }
+    return error ? error : membership::make_node_directory(context, to);
+}
+
+}  // namespace pvecm::renaming
