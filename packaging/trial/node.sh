@@ -64,7 +64,7 @@ refusal() { # refusal SYSTEM PORT ADDRESS...
 # For the report, so it has no name or address.
 host_facts() {
     local drivers ring=none
-    drivers=$(readlink /sys/class/net/*/device/driver | sed 's|.*/||' | sort -u | paste -s -d ,)
+    drivers=$(readlink /sys/class/net/*/device/driver | sed 's|.*/||; s/[^[:alnum:]-]/_/g' | sort -u | paste -s -d ,)
     ! runs corosync || if why_journal_is_blind >/dev/null; then ring=silent; else ring=logs; fi
     echo "$(uname -r | grep -oE '^[0-9]+\.[0-9]+') $(systemd-detect-virt) $(findmnt -no FSTYPE -T /var/tmp | tail -n 1)" \
         "${drivers:-none} $ring"

@@ -119,7 +119,8 @@ sub describe {
     }
     my @dropped = numbers(map { $by{inquorate}{$_} ? () : @{$by{dropped}{$_}} } keys %{$by{dropped}});
     my %gone = map { $_ => 1 } grep { $stack eq 'trial' && (!$node{$_} || $node{$_}{left} && $node{$_}{last} < $moment->[-1][1]) } @dropped;
-    my @texts = map { $gone{$_} ? "node $_ left" : "dropped node $_" . ($by{paused}{$_} ? ', which had paused' : '') } @dropped;
+    my @texts = map { $gone{$_} ? "node $_ left" : $_ > 65535 ? 'dropped a node'    # corosync has made that id from an address
+        : "dropped node $_" . ($by{paused}{$_} ? ', which had paused' : '') } @dropped;
     delete @{$by{$_}}{@dropped} for qw(inquorate paused);
     push @texts, 'no quorum on ' . nodes(keys %{$by{inquorate}}) if %{$by{inquorate}};
     push @texts, 'no write for 60 s on ' . nodes(keys %{$by{stalled}}) if %{$by{stalled}};

@@ -70,7 +70,7 @@ pack() {
         -C "$usr/share/quorate/trial" supervisor.pl writer.pl || die "the trial's files could not be packed"
 }
 
-ports() { echo "UDP port $((port + link_numbers[0]))$( ((${#link_numbers[@]} == 1)) || echo " to $((port + link_numbers[-1]))")"; }
+ports() { echo "UDP port $((port + link_numbers[0]))$( ((${#link_numbers[@]} == 1)) || echo "-$((port + link_numbers[-1]))")"; }
 
 describe_trial() {
     local node
@@ -125,7 +125,7 @@ explain_failed_start() {
     echo "no cluster formed with ${failed[*]}, so the trial was removed. Does a firewall drop $(ports)?"
 }
 
-# The faulty nodes come first, so that what the others see afterwards is due to the fault.
+# A node that is left alone counts its writes only once the others are known to be frozen.
 drill_step() { # drill_step killed|frozen|alone NODE
     local node faulty=() sound=()
     for node in "${nodes[@]}"; do
@@ -165,5 +165,6 @@ start_trial() {
     status=$?
     echo
     ((status == 0 && watch_seconds)) || { remove_trial; echo "The trial has been removed."; return $status; }
-    echo "The trial goes on watching. To see its report, or to end it early: $0 report|stop${named[*]:+ ${named[*]}}"
+    echo "The trial goes on watching. To see its report: $0 report${named[*]:+ ${named[*]}}"
+    echo "To end it early: $0 stop${named[*]:+ ${named[*]}}"
 }

@@ -99,4 +99,4 @@ class TrialTest(move_cluster.MoveTest):
         if harness.failed(self) and not cluster.closed:
             for node in cluster.nodes():
                 print("---- node%d\n%s" % (node, cluster.run(
-                    node, "journalctl", "-q", "-n", "80", "-u", "quorate-trial", "-u", "corosync", check=False)))
+                    node, "journalctl", "-q", "-n", "40", "-u", "quorate-trial", "-u", "corosync", check=False)))

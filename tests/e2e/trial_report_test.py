@@ -65,6 +65,10 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
         self.add(1, event("corosync dropped 2"), event("@7 EVENT dropped 2"))
         self.assertRegex(self.report(0), r"dropped node 2 +dropped node 2\n\nPassed")
 
+    def test_an_id_that_stands_for_an_address_is_not_shown(self):
+        self.add(1, event("corosync dropped 174260226"))
+        self.assertRegex(self.report(0), r"02:03 +dropped a node +-\n")
+
     def test_what_corosync_logs_after_the_end_is_left_out(self):
         self.add(1, event("corosync dropped 2", 90000))
         self.assertIn("no dropped node", self.report(0))

@@ -39,7 +39,7 @@ class FirstTrial(TrialTest):
         began = time.monotonic()
         said = self.move(START)
         self.assertLess(time.monotonic() - began, 300)
-        self.assertRegex(said, r"(?s)UDP port 15405 to 15406.*220 kbit/s.*Go on\?.*Passed.*has been removed")
+        self.assertRegex(said, r"(?s)UDP port 15405-15406.*220 kbit/s.*Go on\?.*Passed.*has been removed")
         self.assert_nothing_remains()
         self.assert_live_cluster_undisturbed()
 
@@ -146,12 +146,9 @@ class Hazards(TrialTest):
         self.assertNotIn("= lab", said)
 
     def test_memory_files_and_log_lines_are_bounded(self):
-        self.assertIn("Out of memory", self.lab.attempt(2, "bash", "-c", """
-            prlimit --data=$(prlimit -p %s --data --noheadings -o HARD | xargs) perl -e '$n = 3e8; $_ = "x" x $n'
-            """ % self.pid(2, "cfsd"))[2])
+        self.assertRegex(self.lab.shell(2, "cat /proc/%s/limits" % self.pid(2, "cfsd")),
+                         r"Max file size +\d+ +%d .*\nMax data size +\d+ +%d " % (128 << 20, 256 << 20))
         self.assertIn("No space", self.in_trial(2, "(fallocate -l 65M /dev/shm/big; rm /dev/shm/big)")[1])
-        self.assertEqual(self.lab.shell(2, "prlimit -p %s --fsize --noheadings -o HARD" % self.pid(2, "cfsd")).split(),
-                         [str(128 << 20)])
         self.lab.shell(2, "seq 50000 >/proc/%s/fd/2" % self.pid(2, "cfsd"))
         wait_for("the limit", lambda: "MUTED log" in self.trial_journal(2), 30)
         self.assertLess(self.trial_journal(2).count("\n"), 700)
@@ -166,11 +163,11 @@ class Endings(TrialTest):
     def test_a_pause_a_lost_write_and_stop(self):
         lab = self.beside_corosync()
         self.trial("start --yes --for 7d")
-        totemd = self.pid(2, "totemd")
-        lab.shell(2, "kill -STOP " + totemd)
-        wait_for("the drop", lambda: "EVENT dropped 2" in self.trial_journal(1), 60)
-        lab.shell(2, "kill -CONT " + totemd)
-        self.assertEqual(self.wait_report(r" (-|late token) +dropped node 2, which had paused(?s:.*)Raise token"), 0)
+        totemd = self.pid(1, "totemd")  # the others have just logged the drill's pause, and would keep quiet
+        lab.shell(1, "kill -STOP " + totemd)
+        wait_for("the drop", lambda: "EVENT dropped 1" in self.trial_journal(2), 60)
+        lab.shell(1, "kill -CONT " + totemd)
+        self.assertEqual(self.wait_report(r" (-|late token) +dropped node 1, which had paused(?s:.*)Raise token"), 0)
         wait_for("an undone rename", lambda: self.in_trial(
             1, "mv etc/pve/nodes/node3/count.* etc/pve/nodes/node3/count.1")[0] == 0, 60)
         self.assertEqual(self.wait_report(r"Lost: [1-9]"), 1)
@@ -263,13 +260,13 @@ class Refusals(TrialTest):
 
         lab.shell(3, "nft 'add table inet t; add chain inet t in { type filter hook input priority 0; };"
                      "add rule inet t in udp dport 15405-15406 drop'")
-        self.assertRegex(self.trial("start --yes", status=1), "no cluster formed.*UDP port 15405 to 15406")
+        self.assertRegex(self.trial("start --yes", status=1), "no cluster formed.*UDP port 15405-15406")
         self.assert_nothing_remains()
 
 
 @harness.long_only
 class Journal(TrialTest):
-    def test_the_check_lists_a_late_token(self):
+    def test_the_check_lists_a_late_token_and_gives_up_on_a_stuck_node(self):
         lab = self.beside_corosync()
         lab.shell(3, "systemctl kill -s STOP corosync")
         wait_for("a late token", lambda: "Token has not been" in lab.daemon_log(1, "totemd"), 30)
@@ -278,6 +275,11 @@ class Journal(TrialTest):
         self.assertRegex(self.move("/root/trial/usr/sbin/quorate-move check"),
                          r"node3: the journal reaches back only to .*\n  .*  at least \d+\.\d s late on .*node1.*\n"
                          r"At these moments, Quorate might have dropped a node.*\n\nPassed")
+
+        for node, program in (2, "journalctl"), (3, "systemd-analyze"):
+            lab.write(node, "/usr/sbin/" + program, "#!/bin/sh\nexec sleep 3600\n", "755")
+        self.assertRegex(self.move("/root/trial/usr/sbin/quorate-move check"),
+                         r"node2: not read, .* does not answer\n  node3: not read, .* within 20 s\n(?s:.*)Passed")
 
 
 @harness.long_only
