@@ -95,7 +95,9 @@ await() { # await RUN WORDS SECONDS
 }
 
 # Prints the last words of a trial that has ended by itself.
-last_words() { runs quorate-trial || journalctl -q -b -t quorate-trial -o cat -n 20 | grep -v '^@\|^probe-' | tail -n 3; }
+last_words() { # last_words RUN
+    runs quorate-trial || journalctl -q -b -t quorate-trial -o cat -n 1000 | sed "0,/^@$1 BEGIN/d; /^@/d" | tail -n 3
+}
 
 end_watching() { ! runs quorate-trial || systemctl kill --kill-who=main --signal=USR1 quorate-trial; }
 

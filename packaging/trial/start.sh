@@ -90,7 +90,7 @@ describe_trial() {
 launch_units() {
     local node pipe all=" ${links[*]} "
     all=${all//%+([! ])/}
-    [[ $(transport) != udp ]] || all+=multicast
+    [[ $(transport) != udp ]] || all+='224.0.0.0/4 ff00::/8'
     for node in "${nodes[@]}"; do
         exec {pipe}> >({
             definitions
@@ -119,7 +119,7 @@ remove_trial() { everywhere on remove_unit "$run" || echo "quorate-trial: ${fail
 explain_failed_start() {
     local node said
     for node in "${failed[@]}"; do
-        said=$(cat "$work/launch-${node_id[$node]}" && on "$node" last_words)
+        said=$(cat "$work/launch-${node_id[$node]}" && on "$node" last_words "$run")
         [[ ! $said ]] || { echo "the trial did not start on $node, and was removed from all nodes:"$'\n'"$said" && return; }
     done
     echo "no cluster formed with ${failed[*]}, so the trial was removed. Does a firewall drop $(ports)?"
