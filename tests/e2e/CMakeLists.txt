@@ -38,6 +38,7 @@ quorate_lab_test(e2e_notify ${CMAKE_CURRENT_SOURCE_DIR}/notify_test.py)
 quorate_lab_test(e2e_outcomes ${CMAKE_CURRENT_SOURCE_DIR}/outcomes_test.py)
 quorate_lab_test(e2e_hostile ${CMAKE_CURRENT_SOURCE_DIR}/hostile_test.py)
 quorate_lab_test(e2e_hops ${CMAKE_CURRENT_SOURCE_DIR}/hops_test.py)
+quorate_lab_test(e2e_rename ${CMAKE_CURRENT_SOURCE_DIR}/rename_test.py)
 quorate_lab_test(interop_mixed_ring ${CMAKE_SOURCE_DIR}/tests/interop/mixed_ring_test.py)
 quorate_lab_test(interop_storm ${CMAKE_SOURCE_DIR}/tests/interop/storm_test.py)
 quorate_lab_test(interop_tools ${CMAKE_SOURCE_DIR}/tests/interop/tools_test.py EveryOption Following)
@@ -143,6 +144,7 @@ add_test(NAME apt_hook COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}
 add_test(NAME failover_forecast COMMAND ${CMAKE_COMMAND} -E env QUORATE_BUILD=${CMAKE_BINARY_DIR}
     ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/failover_forecast_test.py -v)
 add_test(NAME move_notes COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/move_notes_test.py -v)
+add_test(NAME trial_report COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/trial_report_test.py -v)
 add_test(NAME move_sides COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/move_sides_test.py -v)
 add_test(NAME move_transcripts COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/move_transcripts_test.py -v)
 set_tests_properties(move_transcripts PROPERTIES SKIP_RETURN_CODE 77)
@@ -158,7 +160,7 @@ add_test(NAME unpack_peer COMMAND ${CMAKE_SOURCE_DIR}/packaging/unpack_peer_test
 quorate_test_needing(planted_lint lint ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/.ci/lint_test.py -v CONFIGURATIONS long)
 # These need nothing built.
 set_tests_properties(e2e_write_history interop_traces interop_frames interop_twin_judge unpack_peer first_steps release planted_lint apt_hook move_notes move_decisions
-    e2e_lock_history interop_oracle_table interop_recipe_judge move_sides move_transcripts bench_built plain_cmake PROPERTIES LABELS standalone)
+    e2e_lock_history interop_oracle_table interop_recipe_judge move_sides move_transcripts trial_report bench_built plain_cmake PROPERTIES LABELS standalone)
 set_property(TEST move_transcripts APPEND PROPERTY LABELS search)
 # What is installed, not a lab: it needs no namespaces.
 add_test(NAME install COMMAND ${CMAKE_SOURCE_DIR}/packaging/install_test ${CMAKE_BINARY_DIR})
