@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 """The docs name only pages, headings, paths and property ids that exist, and a planted fault is found."""
 
+import os
+import re
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -81,6 +84,13 @@ class References(unittest.TestCase):
         pages = [page.relative_to(ROOT / "docs").as_posix() for page in ROOT.glob("docs/*/*.md")]
         self.assertIn("admin/guide.md", pages)
         self.assertEqual([], [page for page in pages if f"]({page})" not in index])
+
+    def test_the_packages_get_the_readme_and_all_that_is_linked(self):
+        listed = subprocess.check_output([ROOT / "packaging/list-docs"], text=True).split()
+        self.assertLessEqual({"README.md", "docs/report.png", "docs/admin/guide.md", "SECURITY.md"}, set(listed))
+        linked = {os.path.normpath(Path(page).parent / link) for page in listed if page.endswith(".md")
+                  for link in re.findall(r"\]\((?!http)([^#)]+)", (ROOT / page).read_text(encoding="utf-8"))}
+        self.assertEqual(linked - set(listed), set())
 
     def test_correct_references_pass(self):
         self.assertEqual([], problems_of(GOOD))

@@ -45,6 +45,11 @@ echo interest-noawait pve-api-updates >triggers
 printf '#!/bin/sh\necho "$@" $(systemctl is-active cfsd) >>/run/triggered\n' >postinst; chmod +x postinst
 dpkg-deb -b /tmp/manager; dpkg -i /tmp/manager.deb
 """
+BROKEN_LINKS = r"""
+grep -roP --include='*.md' '\]\((?!http)\K[^#)]+' /usr/share/doc/quorate | while IFS=: read -r page link; do
+    [ -e "${page%/*}/$link" ] || echo "$page:$link"
+done
+"""
 KEPT = """
 sha256sum /etc/corosync/{corosync.conf,authkey} /etc/default/corosync
 ls -d /var/lib/corosync/ringid_* /var/log/corosync
@@ -63,6 +68,12 @@ class OneMachine(booted_machines.BootedTest):
         lab.shell(1, INTERESTED_PACKAGE)
         lab.install()
         self.assertEqual(lab.shell(1, "tail -n 1 /run/triggered").split(), ["triggered", "pve-api-updates", "active"])
+
+    def test_the_installed_manual_has_the_limits_and_no_broken_link(self):
+        lab = self.booted(1)
+        lab.install()
+        self.assertIn("## Limits", lab.shell(1, "cd /usr/share/doc/quorate; cat README.md"))
+        self.assertEqual(lab.shell(1, BROKEN_LINKS).split(), [])
 
     def test_install_create_purge(self):
         lab = self.booted(1)
