@@ -26,6 +26,16 @@ jobs:
       - run: ./check --fast
       - run: ./check --only few-seeds
 
+  lint:
+    runs-on: ubuntu-latest
+    # Other versions of the formatter and the linters have other rules.
+    container: debian:12
+    steps:
+      - uses: actions/checkout@v5
+      - run: ./check --only format
+      - run: ./check --only lint
+        if: ${{ !cancelled() }}
+
   fresh-seeds:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
