@@ -308,6 +308,7 @@ std::vector<std::string> sweep_setup(const Sweep& sweep, const Setup& setup) {
     if (sweep.question.sizes.size() == 1) {
         sentences.insert(sentences.begin(), cluster_sentence(last.cluster));
     }
+    sentences.push_back(transport_sentence(last.cluster));
     std::string links = setup.sites.empty() ? "Every link" : "Each link between sites";
     links += " has the round trip and the loss of its row";
     links += setup.link.jitter ? ", " + duration_text(*setup.link.jitter) + " jitter" : "";

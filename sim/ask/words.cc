@@ -180,6 +180,16 @@ std::string cluster_sentence(const Cluster& cluster) {
     return text + (features.empty() ? "" : ", with " + listed(features)) + '.';
 }
 
+std::string transport_sentence(const Cluster& cluster) {
+    using totem::config::Transport;
+    const Transport transport = cluster.totem.transport;
+    std::string text = std::string("Transport: ") + to_string(transport);
+    if (transport != Transport::kKnet) {
+        text += transport == Transport::kUdp ? " (multicast)" : " (unicast)";
+    }
+    return text + (cluster.totem.secauth ? ", with secauth." : ", without secauth.");
+}
+
 std::string load_sentence(const Experiment& experiment) {
     const Workload& load = experiment.workload;
     std::vector<std::string> parts{load.messages_in_flight > 0
@@ -212,7 +222,8 @@ std::vector<std::string> setup_sentences(const Experiment& experiment, bool in_s
     using std::chrono::milliseconds;
     const auto timers = experiment.cluster.timers();
     std::vector<std::string> sentences{
-        cluster_sentence(experiment.cluster), links_sentence(experiment),
+        cluster_sentence(experiment.cluster), transport_sentence(experiment.cluster),
+        links_sentence(experiment),
         "Timeouts: token " + duration_text(milliseconds{timers.token}) + ", consensus " +
             duration_text(milliseconds{timers.consensus}) + "; fast exclusion " +
             (timers.detection == 0 ? "is off"

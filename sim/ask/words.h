@@ -27,10 +27,11 @@ namespace sim::ask {
 
 // Each is one sentence.
 [[nodiscard]] std::string cluster_sentence(const Cluster& cluster);
+[[nodiscard]] std::string transport_sentence(const Cluster& cluster);
 [[nodiscard]] std::string load_sentence(const Experiment& experiment);
 // Whether fast exclusion was assumed, and how to ask for the other timers.
 [[nodiscard]] std::string timers_sentence(const Cluster& cluster, bool in_scenario = false);
-// The cluster, its links, its timeouts, and where the simulation differs from the files.
+// The cluster, its transport, links and timeouts, and where the simulation differs from the files.
 [[nodiscard]] std::vector<std::string> setup_sentences(const Experiment& experiment,
                                                        bool in_scenario = false);
 

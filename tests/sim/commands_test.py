@@ -303,6 +303,16 @@ class Output(SimulatorTest):
         self.assertIn("--nodes N ", usual)
         self.assertIn("--hashes", others)
 
+    def test_each_answer_names_the_transport(self):
+        self.write("knet.conf", conf(["a", "b", "c"]))
+        self.write("multicast.toml", SCENARIO % "10s" + '[totem]\ntransport = "udp"\n')
+        for command, transport in (("partition --config knet.conf --split a --seeds 1", "knet, with secauth"),
+                                   ("partition --nodes 2 --all", "udpu (unicast), without secauth"),
+                                   ("latency --nodes 2,3 --round-trip 2ms --for 2s", "udpu (unicast)"),
+                                   ("plan --config knet.conf", "knet"),
+                                   ("run multicast.toml", "udp (multicast)")):
+            self.assertIn("Transport: " + transport, " ".join(self.text(command).split()))
+
     def test_a_written_scenario_passes_or_fails_with_its_expectations(self):
         self.write("soon.toml", SCENARIO % "10s")
         self.write("late.toml", SCENARIO % "1s")
