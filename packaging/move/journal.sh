@@ -53,7 +53,7 @@ judge_late_tokens() { # judge_late_tokens COUNT
         echo "The journals cannot tell whether Quorate would have dropped a node$( (($1 == 0)) || echo ' at other times'):" \
             "corosync logs a late token after $(tenths $((whole * share / 100))), and Quorate acts after $(tenths "$detection")."
     elif (($1 == 0)); then
-        echo "In what was read, no token was late enough for Quorate to drop a node."
+        echo "In what was read, no token was late. So Quorate would probably have dropped no node."
     fi
 }
 

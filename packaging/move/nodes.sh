@@ -127,9 +127,9 @@ connect_patiently() { # connect_patiently NODE
 }
 
 connect_all() {
-    local node reached=("${nodes[0]}")
-    for node in "${nodes[@]:1}"; do
-        if connect_patiently "$node"; then
+    local node reached=()
+    for node in "${nodes[@]}"; do
+        if [[ ! ${address[$node]-} ]] || connect_patiently "$node"; then
             reached+=("$node")
             continue
         fi

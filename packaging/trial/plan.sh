@@ -74,19 +74,6 @@ choose_nodes() {
     ((${#link_numbers[@]})) || mapfile -t link_numbers < <(seq 0 $((${#words[@]} - 1)))
 }
 
-log_in() {
-    local node reached=()
-    for node in "${nodes[@]}"; do
-        if [[ ! ${address[$node]-} ]] || connect "$node"; then
-            reached+=("$node")
-        else
-            problem "$node: root cannot log in $login_errors. $(login_remedy "$node")"
-            unreached+=("$node")
-        fi
-    done
-    nodes=("${reached[@]}")
-}
-
 find_links() {
     local node name found words
     for node in "${nodes[@]}"; do
@@ -104,7 +91,7 @@ find_links() {
 take_options() { # take_options SECTION NAME...
     local name
     for name in "${@:2}"; do
-        [[ ${live[$1.$name]-} != +([[:alnum:]]) ]] || echo "$name: ${live[$1.$name]}"
+        [[ ! ${live[$1.$name]-} ]] || echo "$name: ${live[$1.$name]}"
     done
 }
 

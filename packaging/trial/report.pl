@@ -39,6 +39,7 @@ sub read_node {
         } elsif ($source =~ /^@(\d+)$/) {
             @node{qw(run last)} = ($1, $time);
             $node{first} //= $time;
+            $time -= 60 if "$word @rest" eq 'EVENT stalled';    # it belongs to the moment at which it began
             push @{$node{events}}, [$time, 'trial', @rest] if $word eq 'EVENT';
             $word .= ' ' . shift @rest if $word =~ /^(STEP|RESULT|WHOLE|MUTED)$/;
             $node{$word} = \@rest;
@@ -81,9 +82,9 @@ sub judge_node {
     push @faults, "Node $id $ending{$end}." if $ending{$end} && !$node->{CRASH};
     push @faults, "Node $id has logged nothing for minutes." if $end eq 'running' && $node->{running} > $node->{last} + 180;
     push @faults, "On node $id, the journal could not be read to its end." if !defined $node->{complete};
-    push @faults, "On node $id, corosync does not log its troubles to the journal." if $node->{HOST}[5] eq 'silent';
+    push @faults, "On node $id, corosync does not log its notices to the journal. See to_syslog in corosync.conf."
+        if $node->{HOST}[5] eq 'silent';
     push @faults, "Node $id had too many events to record them all." if $node->{'MUTED event'};
-    push @faults, "Node $id could not write for 60 s, after which HA resets a node." if any { $_->[2] eq 'stalled' } @{$node->{events}};
 }
 
 sub print_step {
@@ -110,6 +111,7 @@ sub print_drill {
 }
 
 # A node that is cut off drops all others, so only those that kept their quorum are believed.
+# What follows when a node leaves the trial, as at a reboot, is no harm that the trial has done.
 sub describe {
     my ($moment, $stack) = @_;
     my %by = map { $_ => {} } qw(late inquorate dropped paused stalled);
@@ -118,13 +120,15 @@ sub describe {
         push @{$by{$kind}{$id}}, @others;
     }
     my @dropped = numbers(map { $by{inquorate}{$_} ? () : @{$by{dropped}{$_}} } keys %{$by{dropped}});
-    my %gone = map { $_ => 1 } grep { $stack eq 'trial' && (!$node{$_} || $node{$_}{left} && $node{$_}{last} < $moment->[-1][1]) } @dropped;
+    my %gone = map { $_ => 1 } grep { !$node{$_} || $node{$_}{left} && $node{$_}{last} < $moment->[-1][1] }
+        map { @$_ } $stack eq 'trial' ? values %{$by{dropped}} : ();
     my @texts = map { $gone{$_} ? "node $_ left" : $_ > 65535 ? 'dropped a node'    # corosync has made that id from an address
-        : "dropped node $_" . ($by{paused}{$_} ? ', which had paused' : '') } @dropped;
+        : "dropped node $_" . ($by{paused}{$_} ? ', which had paused' : '') } numbers(@dropped, keys %gone);
     delete @{$by{$_}}{@dropped} for qw(inquorate paused);
     push @texts, 'no quorum on ' . nodes(keys %{$by{inquorate}}) if %{$by{inquorate}};
     push @texts, 'no write for 60 s on ' . nodes(keys %{$by{stalled}}) if %{$by{stalled}};
     my $harmed = !%gone && @texts;
+    push @faults, "Node $_ could not write for 60 s, after which HA resets a node." for $harmed ? numbers(keys %{$by{stalled}}) : ();
     push @texts, nodes(keys %{$by{paused}}) . ' paused' if %{$by{paused}};
     push @texts, 'late token' if %{$by{late}} && !@texts;
     return {text => join('; ', @texts) || '-', harmed => $harmed};
@@ -161,5 +165,5 @@ judge_node($_) for @ids;
 print_head();
 print_drill();
 print_moments();
-print @faults ? map { "Failed: $_\n" } @faults : "Passed: no write was lost, no daemon crashed, and the drill went as it should.\n";
+print @faults ? map { "Failed: $_\n" } uniq @faults : "Passed: no write was lost, no daemon crashed, and the drill went as it should.\n";
 exit(@faults ? 1 : 0);

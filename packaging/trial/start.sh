@@ -61,7 +61,7 @@ pack() {
     configuration >"$work/pack/etc/corosync/corosync.conf"
     (umask 077 && head -c 256 /dev/urandom >"$work/pack/etc/corosync/authkey")
     said=$(trial_totemd -t --root "$work/pack" --node "${node_id[${nodes[0]}]}" 2>&1) ||
-        die "totemd refuses the trial's configuration: ${said//"$work/pack"/}"
+        die "totemd refuses what the trial takes from $conf: $(grep -m 1 error <<<"$said" | sed -E 's/.*(\] |conf:[0-9]+: )//')"
     {
         echo "BEGIN $(sed -n 's/^Version: //p' <<<"$control") ${all// /,} ${#link_numbers[@]} $(transport) $second_vote"
         forecast
@@ -111,7 +111,7 @@ tell() { # tell WORDS NODE...
 
 await_on() { # await_on WORDS NODE...
     local nodes=("${@:2}")
-    everywhere on await "$run" "$1" 60
+    everywhere on await "$run" "$1" 90 # a token of 30 s makes a failover take 66
 }
 
 remove_trial() { everywhere on remove_unit "$run" || echo "quorate-trial: ${failed[*]} will remove the trial within five minutes." >&2; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What quorate-trial's report and quorate-move check make of journals, and how the trial reads its arguments."""
+"""What quorate-trial and quorate-move check make of journals, and what the trial makes of arguments and options."""
 
 import pathlib
 import shutil
@@ -65,6 +65,22 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
         self.add(1, event("corosync dropped 2"), event("@7 EVENT dropped 2"))
         self.assertRegex(self.report(0), r"dropped node 2 +dropped node 2\n\nPassed")
 
+    def test_no_advice_after_a_long_outage_that_corosync_shared(self):
+        self.add(1, event("@7 EVENT dropped 2"), event("corosync dropped 2", 65005))
+        self.add(2, event("@7 EVENT inquorate"), event("corosync inquorate", 65005), event("@7 EVENT stalled", 65056))
+        self.assertRegex(self.report(1), r"trial\n.* dropped node 2 +dropped node 2; no write for 60 s on node 2\n\n"
+                                         r"Failed: Node 2 could not write for 60 s.*\n\Z")
+
+    def test_reboots_that_take_the_trials_quorum_are_not_blamed_on_its_timers(self):
+        for node, seconds in (3, 60000), (2, 65000):
+            self.journals[node] = self.journals[node].replace(str(START + 86400), str(START + seconds)).replace(
+                "expired", "interrupted")
+        self.add(1, event("@7 EVENT dropped 3", 60003), event("@7 EVENT inquorate", 65003),
+                 event("@7 EVENT dropped 2", 65008), event("@7 EVENT stalled", 65058))
+        report = self.report(1)
+        self.assertRegex(report, r"node 3 left\n.*node 2 left; no quorum on node 1")
+        self.assertNotRegex(report, "Raise token|HA resets")
+
     def test_an_id_that_stands_for_an_address_is_not_shown(self):
         self.add(1, event("corosync dropped 174260226"))
         self.assertRegex(self.report(0), r"02:03 +dropped a node +-\n")
@@ -106,6 +122,53 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
     def test_no_journal_at_all_fails(self):
         self.journals = {1: "", 2: ""}
         self.assertIn("Failed", self.report(1))
+
+
+PLAN = r"""
+. %s/trial/plan.sh; conf=%s command=start
+resolve() { :; }
+address_of() { echo "$1"; }
+choose_nodes; find_links; configuration
+"""
+LIVE = """\ufefftotem {
+  cluster_name: live
+  keyfile: /etc/corosync/other
+  # token: 1
+  token :\t%s
+  interface: {
+    knet_link_priority: 20
+    mcastport: 5500
+    linknumber: 2
+  }
+}
+nodelist {
+  node {
+    ring2_addr: 192.0.2.7
+    nodeid: 7
+    name: seven
+  }
+  node {
+    name: four
+    nodeid: 4
+    ring2_addr: 192.0.2.4
+  }
+}"""
+
+
+class Configuration(unittest.TestCase):
+    def made_from(self, live):
+        with tempfile.NamedTemporaryFile("w", encoding="utf-8", newline="\r\n") as file:
+            print(live, file=file, end="", flush=True)
+            return move_scripts.shell(PLAN % (move_scripts.PACKAGING, file.name))
+
+    def test_it_takes_timers_links_and_ids_and_nothing_that_could_join_the_live_ring(self):
+        made = self.made_from(LIVE % 5000)
+        self.assertIn("token: 5000\ninterface {\nlinknumber: 2\nmcastport: 15407\nknet_link_priority: 20\n}\n}", made)
+        self.assertIn("nodeid: 4\nquorum_votes: 1\nring2_addr: 192.0.2.4\n", made)
+        self.assertNotRegex(made, "live|keyfile|5500")
+
+    def test_a_bad_value_is_left_for_totemd_to_refuse(self):
+        self.assertIn("\ntoken: 5000 # longer\n", self.made_from(LIVE % "5000 # longer"))
 
 
 class Arguments(unittest.TestCase):
@@ -167,10 +230,10 @@ problems: 0
 """)
 
     def test_a_quiet_journal_says_something_only_in_a_small_cluster(self):
-        self.assertIn("no token was late enough", self.check({}))
+        self.assertIn("would probably have dropped no node", self.check({}))
         self.assertRegex(self.check({"token": "12100"}),
                          r"days\nThe journals cannot tell .* after 9\.1 s, .* after 3\.0 s")
-        self.assertIn("no token was late enough", self.check({"token": "12100", "corosync.conf": "fast_exclusion: no"}))
+        self.assertIn("no token was late", self.check({"token": "12100", "corosync.conf": "fast_exclusion: no"}))
 
     def test_it_says_what_it_could_not_read(self):
         for files, said in (({"n2/journal": ""}, "not read, since its journal is empty"),
