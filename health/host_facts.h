@@ -76,10 +76,11 @@ struct LoginFacts {
 };
 
 struct HostFacts {
-    // The first four are host names up to the first dot.
+    // The first five are host names up to the first dot.
     std::string name{};
     std::string stored_name{};    // in /etc/hostname
     std::string name_at_boot{};   // the same, if systemd is there to set it
+    std::string former_name{};    // the one that `pvecm rename` has last replaced
     std::string listed_name{};    // in the node list
     std::string connect_error{};  // of a ring daemon that runs, but refuses clients
     bool ring_is_busy = false;    // the ring daemon gives no answer, but its process does run

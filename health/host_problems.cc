@@ -124,11 +124,11 @@ void check_shared_interface(const Facts& facts, NodeId peer, Findings& found) {
 
 }  // namespace
 
-// Without a node list, only the missing old directory shows that the files have moved.
+// Until the reboot, any call of `qm` makes the old directory again.
 bool takes_new_name_at_boot(const HostFacts& host) {
+    const bool has_moved = host.former_name == host.name || !has_directory(host.mount, host.name);
     return host.stored_name != host.name && has_directory(host.mount, host.stored_name) &&
-           (host.listed_name.empty() ? !has_directory(host.mount, host.name)
-                                     : host.listed_name == host.stored_name);
+           (host.listed_name.empty() ? has_moved : host.listed_name == host.stored_name);
 }
 
 void check_routes(const Facts& facts, Findings& found) {

@@ -50,6 +50,12 @@ bool is_fabric_node(std::string_view id, std::string_view name) {
     return id.find('_') != kNowhere && id.substr(id.find('_') + 1) == name;
 }
 
+// In a line "KEY: VALUE". The first part of an address, such as "10" or "fd00", is a valid name.
+bool has_numeric_address(std::string_view line) {
+    const std::string_view value = trimmed(line.substr(line.find(':') + 1));
+    return value.find(':') != kNowhere || value.find_first_not_of("0123456789.") == kNowhere;
+}
+
 // The offsets of `name` where no letter, digit or one of `joiners` is beside it.
 std::vector<std::size_t> word_offsets(std::string_view text, std::string_view name,
                                       std::string_view joiners) {
@@ -171,7 +177,8 @@ class NameSearch {
             for (const std::size_t at : word_offsets(line, name_, "-_/+")) {
                 add(line.substr(at));
             }
-        } else if (fields.size() >= 2 && names_node(fields[0], fields[1])) {
+        } else if (fields.size() >= 2 && names_node(fields[0], fields[1]) &&
+                   !has_numeric_address(line)) {
             add(fields[1]);
         }
     }

@@ -97,11 +97,13 @@ std::string third_name_refusal(const Context& context, const Request& request) {
                totem::shell_word(staged);
     }
     const std::array names{request.listed, request.host, request.stored.at_boot};
+    const bool has_old_name = std::ranges::count(names, request.from) != 0 ||
+                              (staged == request.to && request.stored.former == request.from);
     for (const std::string& name : names) {
         if (name.empty() || name == request.from || name == request.to) {
             continue;
         }
-        if (&name != &names.back() && std::ranges::count(names, request.from) == 0) {
+        if (&name != &names.back() && !has_old_name) {
             return "This node is named " + name + ", not " + request.from + ". Leave out -from.";
         }
         if (is_in_use(context, name)) {
@@ -156,6 +158,31 @@ std::string hosts_refusal(Context& context, const Request& request) {
     return {};
 }
 
+// A replacement may take the name of a removed node whose settings remain. Proxmox VE starts no
+// guest whose mapping has two devices for its node, and drops a second job with the same target.
+std::string named_twice_refusal(const Context& context, const Request& request) {
+    std::vector<Mention> mentions = find_mentions(context, request.to);
+    std::erase_if(mentions, [](const Mention& one) {
+        return !one.error.empty() ||
+               (one.place->syntax != Syntax::kMapping && one.place->path != "replication.cfg");
+    });
+    for (Mention& mention : mentions) {
+        // A job's id is that of its guest, a hyphen and a number.
+        const auto subject = [&](const Match& match) {
+            const bool is_job = mention.place->syntax != Syntax::kMapping;
+            return is_job ? match.owner.substr(0, match.owner.find('-')) : match.owner;
+        };
+        const auto old = search_file(*mention.place, mention.path, request.from).matches;
+        std::erase_if(mention.matches, [&](const Match& match) {
+            return std::ranges::count(old, subject(match), subject) == 0;
+        });
+    }
+    return mentions_text(
+        "These mappings, or the replication jobs of these guests, have both names, and would name "
+        "this node twice. Remove the entry or job for one of the names:",
+        mentions);
+}
+
 void add_place_refusals(const Context& context, const Request& request, guests::Lines& lines) {
     std::vector<Mention> unparsed;
     std::vector<Mention> addresses;
@@ -169,6 +196,7 @@ void add_place_refusals(const Context& context, const Request& request, guests::
         }
     }
     lines.push_back(mentions_text("Correct these files, which may name the node:", unparsed));
+    lines.push_back(named_twice_refusal(context, request));
     lines.push_back(
         mentions_text("The ring finds this node by its name. Write its numeric addresses into a "
                       "copy of corosync.conf, and run 'pvecm config apply COPY':",

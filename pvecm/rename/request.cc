@@ -58,7 +58,9 @@ totem::Result<Request, std::string> Request::read(Context& context, const std::s
     if (error) {
         return totem::Unexpected{*error};
     }
-    for (const std::string& name : {request.listed, request.host}) {
+    // A host that had the new name beforehand may have the old one nowhere else.
+    const std::string unfinished = request.stored.staged == to ? request.stored.former : "";
+    for (const std::string& name : {request.listed, request.host, unfinished}) {
         if (request.from.empty() && name != to) {
             request.from = name;
         }

@@ -88,11 +88,16 @@ Error save_backup(Context& context) {
     return std::nullopt;
 }
 
-// It is written first, so that the last step is a rename, which a full disk allows. Until then,
-// `pvecm explain` learns the new name from it.
+// The new name is written first, so that the last step is a rename, which a full disk allows.
+// Until then, `pvecm explain` and a repeated command learn both names from these files.
 Error stage_host_name(const Context& context, const Request& request) {
     constexpr unsigned kReadableByAll = 0644;
     const std::string text = text_or_empty(context.root + totemctl::health::kHostnamePath);
+    if (Error error =
+            membership::overwrite_file(context.root + totemctl::health::kFormerHostnamePath,
+                                       kReadableByAll, request.from + '\n')) {
+        return error;
+    }
     return membership::overwrite_file(context.root + totemctl::health::kStagedHostnamePath,
                                       kReadableByAll, hostname_with_new_name(text, request.to));
 }

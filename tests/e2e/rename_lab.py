@@ -15,7 +15,8 @@ from machines import CONF, SHARED_CONF
 
 OLD, NEW = "node2", "alpha"
 QNETD = 3  # the machine of a pair's quorum device
-HOST_FILES = ("/etc/hostname", "/etc/hostname.pvecm-new", "/etc/hosts")
+STEP_FILES = ("/etc/hostname", "/etc/hostname.pvecm-new", "/etc/hosts")
+HOST_FILES = (*STEP_FILES, "/etc/hostname.pvecm-old")
 KNET = r"s/udpu/knet/; s/token: 1000/token: 3000/; s/votequorum/&\n  files_follow_quorum: yes/"
 # NAME stands for the node's name. Each "node2" is something else.
 FILES = {
@@ -67,7 +68,7 @@ class EveryStepRecorder(power_cuts.Recorder):
     def note(self, step: str) -> None:
         _, program, call, path = step.split(" ", 3)
         is_draft = "/priv/lock/" in path or "pvecm-" in path or path.startswith(("/run/", "/var/lib/"))
-        if call != "sync" and (path in (*HOST_FILES, CONF) or program == "pvecm" and not is_draft):
+        if call != "sync" and (path in (*STEP_FILES, CONF) or program == "pvecm" and not is_draft):
             self.cuts[len(self.cuts)] = self.copy(step)
 
 

@@ -112,7 +112,9 @@ class Rename(Renaming):
         steps = [("Rename node2 to alpha?", "yes"), ("Reboot it now?", "yes")]
         self.lab.succeed(2, sys.executable, "-c", EXPECT, json.dumps(steps), "pvecm", "rename", NEW)
         self.lab.run(2, "test", "-e", "/run/rebooting")
+        self.lab.shell(2, "mkdir -p /etc/pve/nodes/node2/qemu-server")  # as each call of qm does
         self.assertEqual(list(self.findings(2))[:1], ["renamed/reboot"])
+        self.lab.shell(2, "rm -r /etc/pve/nodes/node2")
         self.assertIn("Run: pvecm rename other -from alpha", self.refused("other"))
         self.finish(NEW)
 
@@ -185,21 +187,26 @@ class PowerCuts(Renaming):
                 self.assertEqual(self.power.read(node, power_cuts.WRITTEN + "/" + name), name + "\n")
         if proxmox:
             self.start_proxmox()
-        if self.power.read(2, "/etc/hostname") != NEW + "\n":
+        if cut.disks[2]["/etc/hostname"].content != b"alpha\n" or "/etc/hostname.pvecm-new" in cut.disks[2]:
             wait_for("the advice", lambda: list(self.findings(2))[:1] == ["renamed/unfinished"], 60)
             (step,) = self.findings(2)["renamed/unfinished"]["remedy"]["steps"]
             self.assertIn(step["command"], self.text(2))
             lab.shell(2, step["command"] + " -yes")
-            self.assertIn("renamed/reboot", self.findings(2))
+            self.assertEqual("renamed/reboot" in self.findings(2), lab.shell(2, "hostname") != NEW + "\n")
             self.reboot()
         self.assert_named(NEW)
         self.wait_healthy()
 
-    def play(self, count, device=False):
+    def play(self, count, device=False, renamed_host=False):
         self.build(count, device)
+        if renamed_host:
+            self.lab.shell(2, "echo alpha >/etc/hostname")
+            self.reboot()
+            self.start_proxmox()
         # With both directories, the files move one by one.
         self.lab.shell(2, "mkdir -p " + power_cuts.WRITTEN + " /etc/pve/nodes/alpha/lxc" * device)
-        cuts = EveryStepRecorder(self.power, self.nodes[0]).record(2, "pvecm rename alpha -yes")
+        cuts = EveryStepRecorder(self.power, self.nodes[0]).record(
+            2, "pvecm rename alpha -yes" + " -from node2" * renamed_host)
         if count > 1:
             nameless = next(cut for cut in cuts if b"name: node2" not in cut.disks[2][CONF].content)
             self.assertNotIn(b"name: alpha", nameless.disks[2][CONF].content)
@@ -221,6 +228,9 @@ class PowerCuts(Renaming):
 
     def test_a_node_in_no_cluster(self):
         self.play(1)
+
+    def test_a_host_in_no_cluster_that_was_renamed_beforehand(self):
+        self.play(1, renamed_host=True)
 
 
 if __name__ == "__main__":

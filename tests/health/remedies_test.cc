@@ -52,6 +52,12 @@ TEST(Remedies, ARenameIsFinishedByItsCommandAndThenByAReboot) {
         EXPECT_TRUE(reboot_obstacles(facts).empty());
     }
 
+    host.mount.node_directories = {"new", "old"};
+    EXPECT_FALSE(reboot_obstacles(facts).empty());
+    host.former_name = "old";
+    EXPECT_EQ(problems_of(facts), "renamed/reboot 1: 1 systemctl reboot");
+    EXPECT_TRUE(reboot_obstacles(facts).empty());
+
     host.name = "new";
     host.mount.node_directories = {"old"};
     EXPECT_EQ(problems_of(facts), "renamed 1: 1 pvecm rename new -from old");

@@ -112,6 +112,14 @@ TEST(RenamePlaces, RingAddresses) {
               2);
 }
 
+TEST(RenamePlaces, ANumericAddressNamesNoNode) {
+    for (const char* name : {"10", "fd00"}) {
+        const auto matches = matches_in(place_at("corosync.conf"),
+                                        "ring0_addr: 10.0.0.1\nring1_addr: fd00::1\n", name);
+        EXPECT_TRUE(matches.value().empty()) << name;
+    }
+}
+
 TEST(RenamePlaces, AWordIsNoPartOfAPathOrOfAKey) {
     EXPECT_EQ(count_at("ceph.conf", "keyring = /etc/pve/priv/a\n[mon.pve]\n# pve\n[mon.pve2]\n"),
               1);

@@ -134,6 +134,28 @@ TEST_F(Rename, LeavesNothingUnderAThirdName) {
     EXPECT_PRED2(says, refusal(), "one name: pvecm rename third -from uno");
 }
 
+TEST_F(Rename, IsFinishedWhenOnlyItsOwnNoteHasTheOldName) {
+    put("pve/nodes/old/lxc/101.conf", "");
+    put("root/etc/hostname.pvecm-old", "old\n");
+    EXPECT_EQ(program.run({"rename", "uno"}), pvecm::kDone);
+    put("root/etc/hostname.pvecm-new", "uno\n");
+    EXPECT_TRUE(only_lacks_consent({"rename", "uno"})) << program.err;
+    EXPECT_PRED2(says, program.out, "This renames old to uno.");
+    program.host.name = "third";
+    EXPECT_TRUE(only_lacks_consent({"rename", "uno", "-from", "old"})) << program.err;
+}
+
+TEST_F(Rename, NamesTheNodeTwiceInNoMappingAndInNoGuestsReplication) {
+    put("pve/storage.cfg", "dir: a\n\tnodes new,uno\n");
+    put("pve/mapping/usb.cfg", "key-a\n\tmap node=uno\n\nkey-b\n\tmap node=new\n");
+    put("pve/replication.cfg", "local: 7-0\n\ttarget uno\n\nlocal: 8-0\n\ttarget new\n");
+    EXPECT_TRUE(only_lacks_consent()) << program.err;
+    put("pve/mapping/usb.cfg", "key\n\tmap node=uno\n\tmap node=new\n");
+    put("pve/replication.cfg", "local: 7-0\n\ttarget uno\n\nlocal: 7-1\n\ttarget new\n");
+    EXPECT_PRED2(says, refusal(), "usb.cfg:3: map node=new (in key)");
+    EXPECT_PRED2(says, program.err, "replication.cfg:5: target new (in 7-1)");
+}
+
 TEST_F(Rename, RefusesRunningGuestsButNotTheirTraces) {
     put("root/run/qemu-server/100.pid", "77\n");
     put("root/proc/77/cmdline", "sleep\0"s);

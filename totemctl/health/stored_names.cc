@@ -22,7 +22,8 @@ std::string host_name_in_file(const std::string& path) {
 }  // namespace
 
 StoredNames read_stored_names(const std::string& root) {
-    return {host_name_in_file(root + kHostnamePath), host_name_in_file(root + kStagedHostnamePath)};
+    return {host_name_in_file(root + kHostnamePath), host_name_in_file(root + kStagedHostnamePath),
+            host_name_in_file(root + kFormerHostnamePath)};
 }
 
 }  // namespace totemctl::health

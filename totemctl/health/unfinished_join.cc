@@ -48,6 +48,7 @@ void read_unfinished_join(const Sources& sources, ::health::Facts& facts) {
     if (is_this_host(sources)) {
         const StoredNames names = read_stored_names();
         facts.host.stored_name = names.at_boot;
+        facts.host.former_name = names.former;
         facts.host.unfinished_rename = names.staged;
     }
     facts.host.unfinished_apply = has_unfinished_apply(sources);

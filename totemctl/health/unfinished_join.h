@@ -7,8 +7,8 @@
 
 namespace totemctl::health {
 
-// Fills `unfinished_join`, `guests_backup`, `unfinished_apply`, `unfinished_rename` and
-// `stored_name` of facts.host, after the rest of `facts` is known.
+// Fills `unfinished_join`, `guests_backup`, `unfinished_apply`, `unfinished_rename`,
+// `stored_name` and `former_name` of facts.host, after the rest of `facts` is known.
 void read_unfinished_join(const Sources& sources, ::health::Facts& facts);
 
 }  // namespace totemctl::health
