@@ -90,7 +90,8 @@ class References(unittest.TestCase):
         self.assertLessEqual({"README.md", "docs/report.png", "docs/admin/guide.md", "SECURITY.md"}, set(listed))
         linked = {os.path.normpath(Path(page).parent / link) for page in listed if page.endswith(".md")
                   for link in re.findall(r"\]\((?!http)([^#)]+)", (ROOT / page).read_text(encoding="utf-8"))}
-        self.assertEqual(linked - set(listed), set())
+        self.assertEqual(linked - set(listed) - set(map(os.path.dirname, listed)), set())
+        self.assertEqual([name for name in listed if not (ROOT / name).is_file()], [])
 
     def test_correct_references_pass(self):
         self.assertEqual([], problems_of(GOOD))
