@@ -92,5 +92,9 @@ class StateOf9979f30b(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_9979f30b", 29
 
 
+class StateOf90a3821c(StateOf905b27dc):
+    FIXTURE, VERSION = DATA + "/release_90a3821c", 37
+
+
 if __name__ == "__main__":
     unittest.main()

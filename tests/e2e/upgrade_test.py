@@ -272,6 +272,10 @@ class UnderProxmoxLoadFrom9979f30b(UnderProxmoxLoad):
     RELEASE, TOTEM = "9979f30b", VERSIONED
 
 
+class UnderProxmoxLoadFrom90a3821c(UnderProxmoxLoad):
+    RELEASE, TOTEM = "90a3821c", VERSIONED
+
+
 class WithBacklogs(LoadedUpgradeTest):
     """From the first release with a backlog. All later ones have the same format."""
 
@@ -285,6 +289,10 @@ class WithBacklogs(LoadedUpgradeTest):
 
 class WithBacklogsFrom9979f30b(WithBacklogs):
     RELEASE, TOTEM = "9979f30b", VERSIONED
+
+
+class WithBacklogsFrom90a3821c(WithBacklogs):
+    RELEASE, TOTEM = "90a3821c", VERSIONED
 
 
 class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
@@ -309,6 +317,10 @@ class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
 
 class TwoNodesAndADeviceFrom9979f30b(TwoNodesAndADeviceFrom7aa95a39):
     RELEASE = "9979f30b"
+
+
+class TwoNodesAndADeviceFrom90a3821c(TwoNodesAndADeviceFrom7aa95a39):
+    RELEASE = "90a3821c"
 
 
 if __name__ == "__main__":
