@@ -39,11 +39,12 @@ void add_running_containers(const Context& context, guests::Lines& ids) {
     constexpr std::string_view kStart = "@/var/lib/lxc/";
     const std::string sockets = text_or_empty(context.root + "/proc/net/unix");
     for (const std::string_view word : parts_of(sockets, " \n")) {
-        if (word.starts_with(kStart) && word.ends_with("/command")) {
-            const std::string_view rest = word.substr(kStart.size());
-            if (const std::string id(rest.substr(0, rest.find('/'))); parse_decimal(id)) {
-                ids.push_back(id);
-            }
+        if (!word.starts_with(kStart) || !word.ends_with("/command")) {
+            continue;
+        }
+        const std::string_view rest = word.substr(kStart.size());
+        if (const std::string id(rest.substr(0, rest.find('/'))); parse_decimal(id)) {
+            ids.push_back(id);
         }
     }
 }
@@ -59,6 +60,18 @@ std::string lock_of(const std::string& config) {
         }
     }
     return {};
+}
+
+void add_locked_guests(const Context& context, const std::string& node,
+                       std::set<std::string>& locked) {
+    for (const std::string& file : own_files_of(context, node)) {
+        const auto guest = guests::Guest::at(std::filesystem::path("nodes") / node / file);
+        const std::string lock =
+            guest ? lock_of(text_or_empty(membership::mount_of(context) / guest->path)) : "";
+        if (!lock.empty()) {
+            locked.insert(guest->id + " (" + lock + ')');
+        }
+    }
 }
 
 std::string first_few(const std::set<std::string>& all) {
@@ -101,16 +114,8 @@ std::string running_guests_refusal(const Context& context) {
 
 std::string locked_guests_refusal(const Context& context, const Request& request) {
     std::set<std::string> locked;
-    for (const std::string& node : {request.from, request.to}) {
-        for (const std::string& file : own_files_of(context, node)) {
-            const auto guest = guests::Guest::at(std::filesystem::path("nodes") / node / file);
-            const std::string lock =
-                guest ? lock_of(text_or_empty(membership::mount_of(context) / guest->path)) : "";
-            if (!lock.empty()) {
-                locked.insert(guest->id + " (" + lock + ')');
-            }
-        }
-    }
+    add_locked_guests(context, request.from, locked);
+    add_locked_guests(context, request.to, locked);
     return locked.empty()
                ? ""
                : "These guests are locked: " + first_few(locked) +

@@ -95,12 +95,11 @@ std::vector<Mention> find_mentions(const Context& context, const std::string& na
     std::vector<Mention> mentions;
     for (const Place& place : places()) {
         for (const std::string& path : paths_of_place(context, place)) {
-            Mention mention = search_file(place, path, name);
-            if (!mention.matches.empty() || !mention.error.empty()) {
-                mentions.push_back(std::move(mention));
-            }
+            mentions.push_back(search_file(place, path, name));
         }
     }
+    std::erase_if(mentions,
+                  [](const Mention& one) { return one.matches.empty() && one.error.empty(); });
     return mentions;
 }
 

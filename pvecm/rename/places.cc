@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <initializer_list>
 #include <nlohmann/json.hpp>
 
 #include "pvecm/guests/text.h"
@@ -58,12 +59,12 @@ bool has_numeric_address(std::string_view line) {
 
 // The offsets of `name` where no letter, digit or one of `joiners` is beside it.
 std::vector<std::size_t> word_offsets(std::string_view text, std::string_view name,
-                                      std::string_view joiners) {
+                                      std::initializer_list<char> joiners) {
     const std::string all = guests::lowered(text);
     const std::string word = guests::lowered(name);
     const auto joins = [&](std::size_t at) {
         return at < all.size() && (std::isalnum(static_cast<unsigned char>(all[at])) != 0 ||
-                                   joiners.find(all[at]) != kNowhere);
+                                   std::ranges::count(joiners, all[at]) != 0);
     };
     std::vector<std::size_t> offsets;
     for (std::size_t at = all.find(word); at != kNowhere; at = all.find(word, at + 1)) {
@@ -74,21 +75,27 @@ std::vector<std::size_t> word_offsets(std::string_view text, std::string_view na
     return offsets;
 }
 
+// The offset behind the shell's word that begins at `at`.
+std::size_t shell_word_end(std::string_view line, std::size_t at) {
+    for (char quote = 0; at < line.size() && (quote != 0 || kBlanks.find(line[at]) == kNowhere);
+         ++at) {
+        if (line[at] == '\\' && quote != '\'') {
+            ++at;
+        } else if (line[at] == quote) {
+            quote = 0;
+        } else if (quote == 0 && (line[at] == '\'' || line[at] == '"')) {
+            quote = line[at];
+        }
+    }
+    return at;
+}
+
 // As the shell splits a line. Quotes stay in the words.
 std::vector<std::string_view> shell_words(std::string_view line) {
     std::vector<std::string_view> words;
     for (std::size_t at = 0; (at = line.find_first_not_of(kBlanks, at)) != kNowhere;) {
         const std::size_t begin = at;
-        for (char quote = 0; at < line.size() && (quote != 0 || kBlanks.find(line[at]) == kNowhere);
-             ++at) {
-            if (line[at] == '\\' && quote != '\'') {
-                ++at;
-            } else if (line[at] == quote) {
-                quote = 0;
-            } else if (quote == 0 && (line[at] == '\'' || line[at] == '"')) {
-                quote = line[at];
-            }
-        }
+        at = shell_word_end(line, begin);
         words.push_back(line.substr(begin, at - begin));
     }
     return words;
@@ -139,17 +146,19 @@ class NameSearch {
         }
         for (const auto& [id, section] : *sections) {
             for (const guests::Property& property : section.properties) {
-                if (guests::is_one_of(property.key, place_.keys)) {
-                    const std::size_t size = property.value.size();
-                    search_value(text_.substr(property.end - size, size), id);
-                }
+                search_property(property, id);
             }
         }
         return {};
     }
 
-    void search_value(std::string_view value, const std::string& section) {
+    void search_property(const guests::Property& property, const std::string& section) {
         constexpr std::string_view kNodePart = "node=";
+        if (!guests::is_one_of(property.key, place_.keys)) {
+            return;
+        }
+        const std::size_t size = property.value.size();
+        const std::string_view value = text_.substr(property.end - size, size);
         if (place_.syntax == Syntax::kNodeList) {
             for (const auto item : parts_of(value.substr(0, value.find('#')), " \t,;")) {
                 add_if_name(item.substr(0, item.find(':')), section);
@@ -174,7 +183,7 @@ class NameSearch {
             search_acl(line);
         } else if (place_.syntax == Syntax::kWord) {
             // Without these joiners, "pve" would match /etc/pve and parts of keys in Base64.
-            for (const std::size_t at : word_offsets(line, name_, "-_/+")) {
+            for (const std::size_t at : word_offsets(line, name_, {'-', '_', '/', '+'})) {
                 add(line.substr(at));
             }
         } else if (fields.size() >= 2 && names_node(fields[0], fields[1]) &&
@@ -231,16 +240,19 @@ class NameSearch {
             return "expected a JSON object";
         }
         for (const auto& [kind, file] : state.items()) {
-            if (!file.contains("ids") || !file["ids"].is_object()) {
-                continue;
-            }
-            for (const auto& [id, section] : file["ids"].items()) {
-                if ((kind == "fabrics" && is_fabric_node(id, name_)) || lists_name(section)) {
-                    found_.push_back({kNowhere, std::string(kind).append(" ").append(id)});
-                }
+            if (file.contains("ids") && file["ids"].is_object()) {
+                search_sdn_sections(kind, file["ids"]);
             }
         }
         return {};
+    }
+
+    void search_sdn_sections(const std::string& kind, const nlohmann::json& sections) {
+        for (const auto& [id, section] : sections.items()) {
+            if ((kind == "fabrics" && is_fabric_node(id, name_)) || lists_name(section)) {
+                found_.push_back({kNowhere, std::string(kind).append(" ").append(id)});
+            }
+        }
     }
 
     // A list of nodes is a text, or an object with a field for each.
@@ -265,7 +277,7 @@ std::span<const Place> places() { return kPlaces; }
 
 totem::Result<Matches, std::string> matches_in(const Place& place, std::string_view text,
                                                std::string_view name) {
-    if (name.empty() || word_offsets(text, name, "-").empty()) {
+    if (name.empty() || word_offsets(text, name, {'-'}).empty()) {
         return Matches{};
     }
     return NameSearch(place, text, name).run();

@@ -166,7 +166,7 @@ class BesideTheLastRelease(Renaming):
                 kind.startswith("mixed_releases") for kind in self.findings(node)), 90)
 
     @long_only
-    def test_a_member_runs_it(self):
+    def test_a_member_runs_the_release(self):
         self.build(3, files=FILES | MORE_FILES)
         self.assertIn("0.11.0", self.lab.shell(1, "/proc/$(</run/cfsd.pid)/exe --version"))
         self.rename(NEW)
