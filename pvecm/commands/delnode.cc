@@ -103,6 +103,22 @@ void list_mentions(Context& context, const std::string& node, Listing listing) {
         mentions);
 }
 
+std::string not_known(const std::string& name) {
+    return "Node/IP: " + name + " is not a known host of the cluster.";
+}
+
+// Such a node's directory has its short name, and must not pass for that of a removed node.
+Error check_not_listed_with_domain(const totem::config::ClusterConfig& config,
+                                   const std::string& name) {
+    const auto node = std::ranges::find_if(config.nodes, [&](const auto& listed) {
+        return renaming::short_name(listed.name) == name;
+    });
+    if (node == config.nodes.end()) {
+        return std::nullopt;
+    }
+    return not_known(name) + " The node list has " + node->name + "; give that name.";
+}
+
 Error delete_node(Context& context, const Values& values) {
     const auto view = view_of_cluster(context);
     const auto file = view ? read_shared_config(context) : totem::Unexpected{view.error()};
@@ -116,13 +132,17 @@ Error delete_node(Context& context, const Values& values) {
     if (totem::NodeId{id} == view->self || name == local_node_name(context)) {
         return "Cannot delete myself from cluster!\nUse 'pvecm leave', or run this on another node";
     }
+    if (Error error =
+            node == nullptr ? check_not_listed_with_domain(file->config, name) : std::nullopt) {
+        return error;
+    }
     // What a node that left, or an interrupted run, may have left behind.
     const bool remains = has_directory(context, name) ||
                          StagedChange::was_interrupted(context, removal_subject(given)) ||
                          std::ranges::count(view->listed, name, &ListedNode::name) != 0;
     if (node == nullptr && !remains) {
         list_mentions(context, name, Listing::kAll);
-        return "Node/IP: " + given + " is not a known host of the cluster.";
+        return not_known(given);
     }
     if (node != nullptr) {
         list_mentions(context, name, Listing::kReplication);

@@ -238,4 +238,15 @@ TEST_F(Rename, DelnodeListsWhatNamesANodeThatIsGone) {
                   error);
 }
 
+TEST_F(Rename, DelnodeTakesNoListedNodeForOneThatIsGone) {
+    std::string text = read_file(program.config.path());
+    text.insert(text.find("name: tre") + 9, ".example.com");
+    put("pve/corosync.conf", text);
+    write_file(program.config.path(), text);
+    put("pve/nodes/tre/host.fw", "[RULES]\n");
+    EXPECT_EQ(refusal({"delnode", "tre", "-purge"}),
+              "Node/IP: tre is not a known host of the cluster. The node list has "
+              "tre.example.com; give that name.\n");
+}
+
 }  // namespace pvecm_test::rename_test
