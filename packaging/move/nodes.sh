@@ -158,7 +158,7 @@ run_on() { # run_on NODE TEXT
 }
 
 on() { # on NODE FUNCTION [ARGUMENT...]
-    { definitions && echo "{ $(printf '%q ' "${@:2}") </dev/null; }"; } | run_on "$1" 'exec bash'
+    { definitions && echo "{ $(printf '%q ' "${@:2}") </dev/null; }"; } 2>/dev/null | run_on "$1" 'exec bash'
 }
 
 tick_seconds=15

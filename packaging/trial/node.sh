@@ -43,7 +43,7 @@ refusal() { # refusal SYSTEM PORT ADDRESS...
     local at used
     [[ -d /run/systemd/system ]] || { echo "it does not run systemd." && return 1; }
     [[ $(system_name) == "$1" ]] || { echo "it runs $(system_name), and the package is for $1." && return 1; }
-    unit_is_gone || { echo "a trial runs there already. End it with: quorate-trial stop" && return 1; }
+    unit_is_gone || { echo "a trial runs there already. Stop it first." && return 1; }
     [[ -c /dev/fuse ]] || { echo "it has no /dev/fuse." && return 1; }
     for at in "${@:3}"; do
         [[ $at == *%* || " $(hostname -I) " == *" $at "* ]] || { echo "it does not have the address $at." && return 1; }

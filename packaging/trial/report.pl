@@ -94,7 +94,7 @@ sub print_step {
     my @observers = grep { ($_->{HOST}[0] == $id) == ($name eq 'alone') } @nodes;
     my @results = map { @{$_->{"RESULT $name"} // []} } @observers;
     my $complete = @results && @results == @observers;
-    my $text = $name ne 'alone' ? ($complete ? sprintf 'the others waited %.1f s', max @results : 'the others did not write')
+    my $text = $name ne 'alone' ? ($complete ? sprintf 'the others waited %.1f s', max @results : 'the others were not seen to write')
         : !$complete ? 'it was not seen to lose quorum' : $results[0] ? 'IT WROTE' : 'it did not write';
     my @apart = map { $_->{HOST}[0] } grep { !$_->{"WHOLE $name"} } @nodes;
     $text .= ', but ' . nodes(@apart) . ' did not write in a whole cluster afterwards' if $complete && @apart;

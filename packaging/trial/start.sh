@@ -114,7 +114,9 @@ await_on() { # await_on WORDS NODE...
     everywhere on await "$run" "$1" 90 # a token of 30 s makes a failover take 66
 }
 
-remove_trial() { everywhere on remove_unit "$run" || echo "quorate-trial: ${failed[*]} will remove the trial within five minutes." >&2; }
+remove_trial() {
+    everywhere on remove_unit "$run" || echo "quorate-trial: ${failed[*]} did not answer. To be sure that the trial ends there, stop it later." >&2
+}
 
 explain_failed_start() {
     local node said
@@ -122,7 +124,8 @@ explain_failed_start() {
         said=$(cat "$work/launch-${node_id[$node]}" && on "$node" last_words "$run")
         [[ ! $said ]] || { echo "the trial did not start on $node, and was removed from all nodes:"$'\n'"$said" && return; }
     done
-    echo "no cluster formed with ${failed[*]}, so the trial was removed. Does a firewall drop $(ports)?"
+    echo "no cluster formed with ${failed[*]}, so the trial was removed. Does a firewall drop $(ports)?" \
+        "If not, see: journalctl -t quorate-trial"
 }
 
 # A node that is left alone counts its writes only once the others are known to be frozen.
@@ -159,7 +162,7 @@ start_trial() {
     [[ $second_vote == no ]] || alone=${nodes[1]}
     drill_step killed "${nodes[-1]}" && drill_step frozen "${nodes[-1]}" && drill_step alone "$alone" &&
         tell "watch $watch_seconds" "${nodes[@]}" && await_on WATCH "${nodes[@]}" || watch_seconds=0
-    ((watch_seconds)) || { everywhere on end_watching; remove_trial; }
+    ((watch_seconds)) || { everywhere on end_watching; everywhere on remove_unit "$run"; }
     echo
     print_report
     status=$?

@@ -22,7 +22,7 @@ INVENTORY = r"""
 find / /run /tmp /var/tmp /dev/shm -xdev 2>/dev/null | awk '/quorate-trial/ ||
     !/^\/(run\/(systemd|log|user|utmp|motd)|var\/log\/journal|dev\/shm\/qb-)|systemd-private-/'
 find /dev/shm -mindepth 1 ! -user root
-findmnt -rno TARGET | grep -v '^/run/user/'
+findmnt -rno TARGET | grep -v -e '^/run/user/' -e /boot_id
 ps -eo args | grep -E 'quorate|totemd|cfsd|\.pl |^ssh|^tail ' | grep -v grep
 systemctl list-units --all --plain --no-legend 'quorate*'
 ss -Hlun 'sport > 15000 and sport < 16000'
@@ -44,6 +44,8 @@ class TrialTest(move_cluster.MoveTest):
     def unpack_trial(self):
         shutil.copy(booted_machines.packages()["quorate"], self.lab.booted[1].path("/root"))
         self.lab.shell(1, UNPACK)
+        for node in self.lab.nodes():  # Debian 13 keeps a unit's private files until the boot id changes
+            self.lab.shell(node, "touch /etc/booted-new-id")
         self.take_stock()
         return self.lab
 

@@ -108,7 +108,7 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
                 (2, "igc logs", "igc silent", "corosync does not log"),
                 (2, "WATCH 86400", "MUTED event", "too many events"),
                 (2, "WATCH 86400", "EVENT stalled", "could not write for 60 s"),
-                (2, "RESULT frozen 3.2", "SUM 1 0", "Node 3 frozen: the others did not write"),
+                (2, "RESULT frozen 3.2", "SUM 1 0", "Node 3 frozen: the others were not seen to write"),
                 (3, "WHOLE killed", "SUM 1 0", "node 3 did not write in a whole cluster"),
                 (1, "RESULT alone 0", "RESULT alone 1", "IT WROTE"),
                 (1, "RESULT alone 0", "SUM 1 0", "not seen to lose quorum")):

@@ -160,6 +160,13 @@ class Hazards(TrialTest):
 
 @harness.long_only
 class Endings(TrialTest):
+    def start_until(self, moment, answer="echo yes"):
+        """Leaves the command running on node 1, as the unit "user"."""
+        self.lab.shell(1, "systemd-run -G -u user bash -c 'exec %s start --for 7d < <(%s) &>/root/trial/said'"
+                       % (TRIAL, answer))
+        self.stock[1].add("/root/trial/said")
+        wait_for(moment, lambda: moment in self.lab.run(1, "cat", "/root/trial/said", check=False), 200)
+
     def test_a_pause_a_lost_write_and_stop(self):
         lab = self.beside_corosync()
         self.trial("start --yes --for 7d")
@@ -205,10 +212,7 @@ class Endings(TrialTest):
         lab = self.beside_corosync()
         for how, moment in ("KILL", "Go on?"), ("KILL", "is frozen"), ("INT", "is killed"), ("HUP", "is killed"):
             answer = "sleep 600" if moment == "Go on?" else "echo yes"
-            lab.shell(1, "systemd-run -G -u user bash -c 'exec %s start --for 7d < <(%s) &>/root/trial/said'"
-                      % (TRIAL, answer))
-            self.stock[1].add("/root/trial/said")
-            wait_for(moment, lambda: moment in lab.run(1, "cat", "/root/trial/said", check=False), 200)
+            self.start_until(moment, answer)
             lab.shell(1, "kill -%s $(systemctl show --value -p MainPID user); rm /root/trial/said" % how)
             self.assert_nothing_remains(seconds=90)
             lab.wait_unit(1, "user", "inactive")
@@ -227,6 +231,32 @@ class Endings(TrialTest):
         self.assertNotIn("Raise token", self.last_report)
         self.trial("stop")
         self.assert_nothing_remains()
+
+    def test_a_pair_loses_the_node_with_the_second_vote(self):
+        lab = self.beside_corosync(2, device=True)
+        said = self.trial("start --yes --for 7d")
+        first = int(re.search(r"node \d is node(\d)", said)[1])
+        lab.reboot(first)
+        self.assertEqual(self.wait_report(r"node %d left; no quorum .*; no write for 60 s" % first, seconds=180), 1)
+        self.assertNotRegex(self.last_report, "Raise token|HA resets")
+        self.trial("stop")
+        self.assert_nothing_remains()
+
+    def test_power_cuts_during_the_drill(self):
+        """Of the frozen node, and then of the one that leads the drill."""
+        lab = self.beside_corosync()
+        self.start_until("is frozen")
+        lab.reboot(3, power_cut=True)
+        lab.wait_unit(1, "user", "inactive", 300)
+        said = lab.shell(1, "cat /root/trial/said; rm /root/trial/said")
+        self.assertRegex(said, r"(?s)Failed: The drill did not pass.*The trial has been removed")
+        self.assertNotIn("Broken pipe", said)
+        self.assert_nothing_remains()
+
+        self.start_until("is alone")
+        lab.reboot(1, power_cut=True)
+        self.assert_nothing_remains(seconds=300)
+        self.assertIn("Node 1 left the trial early", self.trial("report", status=1))
 
 
 @harness.long_only

@@ -63,10 +63,14 @@ def power_off(*guests):
         process.stdin.close()
 
 
-def new_guests():
-    """Three guests, to be resumed from the snapshot of one template. That is far cheaper than three boots."""
+def new_shared_disk():
     with work("shared.img").open("wb") as disk:
         disk.truncate(256 << 20)
+
+
+def new_guests():
+    """Three guests, to be resumed from the snapshot of one template. That is far cheaper than three boots."""
+    new_shared_disk()
     if not work("template.qcow2").exists():
         template = Guest(switch.TEMPLATE, "base.img", "raw")
         try:

@@ -1,7 +1,7 @@
 """The package on real kernels: under GFS2, under Pacemaker with sbd, through power cuts, on a bond, overloaded, and
 as a trial.
 
-Start it with tests/vms/run. The ring has its default timers throughout.
+Start it with tests/vms/run. The ring has its default timers, except beside the trial.
 """
 
 import functools
@@ -13,7 +13,7 @@ import unittest
 
 import overload
 import switch
-from guests import Guest, Writer, each, log, new_guests, power_off, wait_for
+from guests import Guest, Writer, each, log, new_guests, new_shared_disk, power_off, wait_for
 
 # Seconds. Fast exclusion would act after 3.3, and corosync's timers act after 8.
 STALL = 4
@@ -72,12 +72,15 @@ class Cluster(unittest.TestCase):
             switch.remove()
             cls.guests = None
 
+    def start_guests(self):
+        self.guests.extend(new_guests()[:self.size])
+        each(self.guests, Guest.resume_template)
+
     def prepare(self):
         if self.guests is None:
             type(self).guests = []
             switch.create()
-            self.guests.extend(new_guests()[:self.size])
-            each(self.guests, Guest.resume_template)
+            self.start_guests()
             self.install()
         else:
             each([guest for guest in self.guests if not guest.alive()], Guest.boot)
@@ -448,16 +451,21 @@ class Overload(Cluster):
 class Trial(FencedCluster):
     """quorate-trial under AppArmor with Debian's profiles, beside the installed ring daemon."""
 
-    size = 2
     START = "quorate-trial start --yes --for 1h vm1 vm2"
 
-    def install(self):
-        super().install()
-        self.everywhere("sync")
+    def start_guests(self):
+        """The template runs without AppArmor."""
+        new_shared_disk()
+        self.guests.extend(Guest(node, "base.img", "raw") for node in (1, 2))
         each(self.guests, lambda guest: guest.boot(security="capability,apparmor"))
 
+    def install(self):
+        """Emulation starts programs so slowly that a guest with two ring daemons stalls for seconds."""
+        super().install()
+        self.everywhere("sed -i 's/^totem {/&\\ntoken: 8000/' /etc/corosync/corosync.conf")
+
     def settle(self):
-        self.everywhere("systemctl start apparmor corosync; grep -q enforce /sys/kernel/security/apparmor/profiles")
+        self.everywhere("systemctl restart corosync; grep -q enforce /sys/kernel/security/apparmor/profiles")
         self.wait_everywhere("[[ $(corosync-quorumtool -s) =~ Quorate:\\ +Yes ]]")
 
     @on_guests
@@ -477,8 +485,9 @@ class Trial(FencedCluster):
         second.run(send % "10.10.10.1")
         self.assertIn("not permitted", second.attempt(send % "192.168.15.1").stderr)
 
-        first.run("quorate-trial stop")
-        self.assertEqual(self.everywhere("find /run /tmp /var/tmp -name '*quorate-trial*'; ! pgrep -x cfsd"), ["", ""])
+        first.run("quorate-trial stop vm1 vm2")
+        remains = "find /run /tmp /var/tmp -name '*quorate-trial*'; ! pgrep -f '^(perl )?/var/tmp/'"
+        self.assertEqual(self.everywhere(remains), ["", ""])
         self.assert_only_left()
 
 
