@@ -135,7 +135,9 @@ class Replacement(DeviceTest):
         said = self.explained(2)
         self.assertRegex(said, "removed still switched on.*do not restart")
         self.assertNotRegex(said, "stopped or frozen|systemctl restart corosync-qdevice|pvecm qdevice remove")
-        self.assertIn("each removed node is switched off", self.refused(2, "expected", "1"))
+        status, _, refusal = self.lab.attempt(2, "pvecm", "expected", "1")
+        self.assertEqual(status, 1, refusal)
+        self.assertIn("each removed node is switched off", refusal)
         # As from cron, with the tool where Debian has it.
         script = "mount --bind %s /usr/sbin; PATH=/usr/bin:/bin /usr/sbin/pvecm explain" % TOOLS
         self.assertIn("waits for qnetd's decision", self.lab.attempt(2, "unshare", "-m", "sh", "-ec", script)[1])
