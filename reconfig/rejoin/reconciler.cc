@@ -63,6 +63,12 @@ bool hears_votes_being_forced(Instant now, const Standing& own, const Peers& pee
     return std::ranges::any_of(peers, forces) && !is_run_with(Quorum::kMajority, own, peers, now);
 }
 
+// A keeper, or a node whose quorum rests on a dropped device, restarts for a non-member's file.
+bool gives_up_quorum_for(const Standing& own, const Peer& donor) {
+    return !donor.membership && donor.standing &&
+           (own.keeper || rests_on_dropped_device(own, *donor.standing, false));
+}
+
 }  // namespace
 
 Reconciler::Reconciler(Setup setup, Origin stored, std::uint64_t seed)
@@ -348,10 +354,9 @@ std::optional<Notice> Reconciler::fetch(Instant now, const Assessment& assessmen
         progress.fetched->replaces_rival = file_.yield_to(*donor->standing);
         progress.fetched->ends_override =
             standing().quorum == Quorum::kOverride && donor->standing->quorum == Quorum::kMajority;
-        progress.fetched->may_restart =
-            standing().quorum == Quorum::kNone || progress.fetched->ends_override || loses ||
-            (!donor->membership &&
-             (standing().keeper || rests_on_dropped_device(standing(), *donor->standing, false)));
+        progress.fetched->may_restart = standing().quorum == Quorum::kNone ||
+                                        progress.fetched->ends_override || loses ||
+                                        gives_up_quorum_for(standing(), *donor);
         out.fetched = std::move(progress.fetched);
     }
     return newer;
