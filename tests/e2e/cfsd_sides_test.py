@@ -194,7 +194,7 @@ class Unattended(ServiceTest):
         self.in_mount(1, "mkdir -p nodes/node1 nodes/node2")
         self.spread(1, 2)
         self.lab.lab("partition", "1", "2")
-        for node in 1, 2:
+        for node in 2, 1:  # node 1 wins the tie by its later change, or within one second by its id
             self.wait_synced([node])
             self.in_mount(node, "cd nodes/node%d; printf idle >lrm_status.tmp.7; mv lrm_status.tmp.7 lrm_status" % node)
         self.heal()
