@@ -175,6 +175,7 @@ FILES = "mkdir /etc/pve/d; cd /etc/pve/d; for f in a b c; do echo $f >$f; done; 
 FILES_ARE_BACK = "cd /etc/pve/d; test \"$(ls -A | xargs) $(cat a b c | xargs)\" = 'a b c a b c'"
 NO_DEVICE = "test ! -e /etc/corosync/qdevice/net/nssdb; " + in_conf("device", 0)
 DEVICE_VOTES = "pvecm status | grep 'A,V,.*local'"
+ENABLED_DEVICE_VOTES = "if test -e %s && grep model: %s; then %s; fi" % (ENABLED, CONF, DEVICE_VOTES)
 DEVICE_IS_PAUSED = "test -s %s/cert9.db; test -z \"$(pgrep corosync-qdev)\"; %s; %s" % (
     third_vote_lab.CERTIFICATES, in_conf("model", 0), in_conf("ffsplit"))
 LINKS = "-link0 10.99.0.4 -link1 10.99.1.4"
@@ -418,6 +419,9 @@ class PowerCuts(health_lab.HealthTest):
             self.assert_files(before & after, cut.acknowledged)
         else:
             self.obey("a mount", lambda: all(map(self.lab.files_status, before)), [])
+        if row.joins:  # the nodes have quorum before the device votes, and until then a join is rightly refused
+            self.obey("the vote of a device that starts at boot", lambda: not any(
+                self.lab.attempt(node, "bash", "-ec", ENABLED_DEVICE_VOTES)[0] for node in before), [])
         if row.repeat and cut.after != "the end":
             self.run_on(self.node, "pvecm " + self.command, row.done)
         if name_of(self.command) == "sleep":  # which must not undo the command
