@@ -154,7 +154,8 @@ class HealthTest(machines.MachinesTest):
             # status has blocks of its own for this node's files.
             shown = [finding for finding in findings if name == "explain" or (
                 finding["cause"] != "saved_changes" and finding["advice"] != said["files"]["advice"])]
-            if {found["command"] for found in PRINTED.finditer(text)} != commands_in(name, findings) or not all(
+            commands = commands_in(name, said["problems"] + said["warnings"])  # a side effect can have one too
+            if {found["command"] for found in PRINTED.finditer(text)} != commands or not all(
                     finding["text"] in text for finding in shown):
                 return "%s: %s" % (name, text)
         if ("No problem is known" in texts["explain"]) != (not said["problems"]):
