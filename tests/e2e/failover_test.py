@@ -170,6 +170,7 @@ class Stalls(failover_lab.FailoverTest):
     def test_knet_with_two_links_also_survives_the_loss_of_one(self):
         """The ping timeout, half the effective token, is longer than the detection time."""
         self.begin([harness.OURS] * 8, token=2000, transport="knet", networks=2)
+        self.lab.wait_log(1, "host: 2 link: 0 is up")  # the ring does not wait for the pings
         self.assert_no_change(lambda: self.lab.lab("network", "0", "blackout"), 2 * self.base_token())
         self.lab.wait_log(1, "host: 2 link: 0 is down")
         self.lab.wait_log(1, "Path to node 2 on network 0 is down")
