@@ -34,13 +34,15 @@ POWER_OFF = """kill -KILL $(pgrep -x 'totemd|cfsd|pvecm|totemctl|corosync-q.*') 
 # pvecm enables the device's unit when it starts the daemon, and disables it when it deletes this folder.
 # Each machine has a name of its own for the mark, since pvecm copies the folder to new nodes.
 ENABLED = "/etc/corosync/qdevice/enabled-$(uname -n)"
-# What the units do.
+# What the units do. Until the process of totemd has its name, it is called setsid and then env.
 BOOT = """cd /var/log/corosync
     if [[ -d /etc/corosync/qnetd ]]; then systemctl start corosync-qnetd; exit; fi
     systemctl start cfsd
     if [[ -e %(conf)s ]]; then
         systemctl start totemd
-        until [[ -e /run/corosync.pid ]] && totemctl cmap -g totem.version || ! pgrep -x totemd; do sleep 0.05; done
+        until [[ -e /run/corosync.pid ]] && totemctl cmap -g totem.version || ! pgrep -x 'setsid|env|totemd'; do
+            sleep 0.05
+        done
     fi
     if [[ -e %(enabled)s ]]; then systemctl start corosync-qdevice; fi
     if [[ -e %(conf)s ]]; then until totemctl wake --boot; do sleep 5; done >wake.log 2>&1; fi""" % {
