@@ -18,6 +18,7 @@
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/membership/udp_probe.h"
 #include "pvecm/network_options.h"
+#include "pvecm/remote/message.h"
 #include "totem/config/device.h"
 #include "totem/core/quoting.h"
 #include "totem/host/example_config.h"
@@ -168,9 +169,16 @@ Problems address_problems(Context& context, const NewNode& node) {
     return problems;
 }
 
+bool can_join_through(const std::string& own, const std::string& member) {
+    const std::size_t start = own.find('.') + 1;
+    const auto minor = parse_decimal(own.substr(start, own.find('.', start) - start)).value_or(0);
+    return member == own || (minor > 0 && member.starts_with(own.substr(0, start) +
+                                                             std::to_string(minor - 1) + '.'));
+}
+
 Problems cluster_problems(const ClusterInfo& cluster, const std::string& member) {
     Problems problems;
-    if (cluster.release != release_of_pvecm()) {
+    if (!can_join_through(release_of_pvecm(), cluster.release)) {
         problems.push_back("this node has Quorate " + release_of_pvecm() + " and " + member +
                            " has " + cluster.release + ". Install the same release on both");
     }

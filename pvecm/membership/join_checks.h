@@ -32,6 +32,9 @@ struct ClusterInfo {
 [[nodiscard]] Problems guest_problems(Context& context);
 // Each address must be configured exactly once on this host.
 [[nodiscard]] Problems address_problems(Context& context, const NewNode& node);
+// Whether a new node with release `own` can join through a member with release `member`. That is
+// the same release, or the one before: a reinstalled node often has newer packages than the rest.
+[[nodiscard]] bool can_join_through(const std::string& own, const std::string& member);
 // Releases and clocks.
 [[nodiscard]] Problems cluster_problems(const ClusterInfo& cluster, const std::string& member);
 // What would keep the cluster's quorum device from following the new node list.

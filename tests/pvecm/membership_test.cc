@@ -55,4 +55,14 @@ TEST(JoinChecks, AnotherReleaseAndAWrongClockAreNamed) {
     EXPECT_EQ(problems[1], "this node's clock is 60 s behind that of uno. Synchronise the clocks");
 }
 
+TEST(JoinChecks, ANodeJoinsThroughItsOwnReleaseOrTheOneBefore) {
+    for (const char* member : {"0.10.0", "0.9.0", "0.9.3"}) {
+        EXPECT_TRUE(membership::can_join_through("0.10.0", member)) << member;
+    }
+    for (const char* member : {"0.11.0", "0.10.1", "0.8.0", "0.90.0", "1.9.0", "0.9", ""}) {
+        EXPECT_FALSE(membership::can_join_through("0.10.0", member)) << member;
+    }
+    EXPECT_FALSE(membership::can_join_through("1.0.0", "1.1.0"));
+}
+
 }  // namespace membership_test
