@@ -3,8 +3,8 @@
 
     frames.py FILE SECONDS [ADDRESS...]
 
-keeps in FILE what leaves eth0 of this machine by UDP. Each ADDRESS is that of a totemd: link-layer frames to
-it are left out, since no corosync gets them. Sent anywhere else, they are kept and are wrong.
+keeps in FILE what leaves eth0 of this machine by UDP. Each ADDRESS is that of a totemd: link-layer frames and
+riders to it are left out, since no corosync gets them. Sent anywhere else, they are kept and are wrong.
 
 Written from the description of the formats alone, without the codec of totem/core, so that both would
 have to be wrong in the same way. Every check is one `need`: sizes to the byte, unused fields zero, and
@@ -24,6 +24,7 @@ FIRST_LINK_FRAME = 64
 # totemd ends a join or merge_detect with this, a hash of 4 bytes and 4 bytes of flags, which release 94bb336 lacks.
 # corosync checks only their minimum size.
 MARK = b"QL\x01\0"
+RIDERS = b"QR\x01\0"  # behind a token, in a ring without a corosync
 ASSEMBLY_LIMIT = 1 << 20
 SYNC_SERVICES = 128
 CAPABILITIES = 32  # a service that no corosync has; it drops what our members tell each other
@@ -76,6 +77,13 @@ def stays_among_ours(packet, payload, ours):
     return len(payload) > 3 and payload[3] >= FIRST_LINK_FRAME and socket.inet_ntoa(packet[30:34]) in ours
 
 
+def without_riders_for_ours(packet, payload, ours):
+    if len(payload) <= 57 or payload[3] != ORF or socket.inet_ntoa(packet[30:34]) not in ours:
+        return payload
+    size = 57 + 16 * struct.unpack_from("<I", payload, 53)[0]
+    return payload[:size] if payload[size:].startswith(RIDERS) else payload
+
+
 def capture(path, seconds, ours=()):
     door = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)  # hears nothing before it has room
     door.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 26)
@@ -91,6 +99,7 @@ def capture(path, seconds, ours=()):
             payload = datagrams.payload(packet) if where[2] == PACKET_OUTGOING else None
             if payload and stays_among_ours(packet, payload, ours):
                 continue
+            payload = payload and without_riders_for_ours(packet, payload, ours)
             if payload and payload != last:  # udpu: one copy for each member
                 file.write(struct.pack("<I", len(payload)) + payload)
                 last = payload

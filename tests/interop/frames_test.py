@@ -84,6 +84,15 @@ class Frames(unittest.TestCase):
         self.assertFalse(frames.stays_among_ours(packet, heartbeat, ["10.99.0.2"]))
         self.assertFalse(frames.stays_among_ours(packet, token, ["10.99.0.1"]))
 
+    def test_riders_are_left_out_only_on_their_way_to_a_totemd(self):
+        packet = bytes(30) + bytes([10, 99, 0, 1])
+        token = struct.pack("<HBBBIIIIIIIQIIii", 0xC070, 3, 0, 0, 1, 0, 9, 0, 0, 0, 1, 1, 0, 0, 0, 1) + bytes(16)
+        loaded = token + b"QR\x01\0rider"
+        self.assertEqual(frames.without_riders_for_ours(packet, loaded, ["10.99.0.1"]), token)
+        self.assertEqual(frames.without_riders_for_ours(packet, loaded, ["10.99.0.2"]), loaded)
+        self.assertEqual(frames.without_riders_for_ours(packet, token + b"junk", ["10.99.0.1"]), token + b"junk")
+        self.wrong("size of a token", loaded)
+
     def test_what_is_sent_again_when_the_capture_begins(self):
         """It may end in the head of a message whose rest was sent before, and newer ones follow."""
         head, rest = votes(1)[:20], b"x" * 50
