@@ -24,7 +24,7 @@ import re
 
 CUT_MAX = 1 + 2 * 8  # a tail, and two bursts of cpg_trace
 CUT_MAX_KNET = CUT_MAX * 65446 // 1382  # what it drops are whole frames, and those of knet are that much larger
-FLUSH_S = 0.1  # more than a corosync takes to empty its socket
+FLUSH_S = 0.04  # more than a corosync takes to empty its socket; a new ring can form in 80 ms
 # Reasons of leaves and joins that come with a change of the ring, not by a message.
 NODE_DOWN, NODE_UP, PROCESS_DOWN = "3", "4", "5"
 

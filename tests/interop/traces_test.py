@@ -128,6 +128,9 @@ class FatalJoin(unittest.TestCase):
     def test_the_first_of_the_last_flush(self):
         self.assertEqual(self.sender(("00:59.791", 1), ("00:59.999", 5), ("01:00.003", 4)), 5)
 
+    def test_a_ring_forms_between_two_flushes_within_84_ms(self):
+        self.assertEqual(self.sender(("00:14.344", 5), ("00:14.344", 1), ("00:14.428", 3), ("00:14.428", 5)), 3)
+
     def test_other_ends(self):
         self.assertIsNone(self.sender())
         self.assertIsNone(self.sender(("00:01.000", 1), function="messages_free"))
