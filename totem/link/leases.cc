@@ -85,7 +85,9 @@ void Leases::on_ring(Instant now, std::uint64_t ring_seq, std::span<const NodeId
     needed_from_ = {};
     set_candidates(members);
     for (Entry& entry : entries_) {
-        if (follow_ring(entry) || (entry.member_since && ends_soon(now, entry))) {
+        const bool due = follow_ring(entry) || (entry.member_since && ends_soon(now, entry));
+        // If a node that has left is back with leases, it asks first, and is asked in the answer.
+        if (due && !(entry.member_since && entry.left)) {
             send(now, entry, out);
         }
     }
@@ -121,9 +123,12 @@ void Leases::set_support(NodeId node, bool supported) {
 // A corosync that replaces a crashed member is not that member. If it switched the leases of the
 // installed ring off, a quorum that has ended would return. The next ring's announcements do that.
 void Leases::on_introduction(const Introduction& introduction) {
-    const Entry* entry = find(introduction.sender);
-    if (entry != nullptr &&
-        (introduction.marked || !entry->member_since || entry->support != Support::kYes)) {
+    Entry* entry = find(introduction.sender);
+    if (entry == nullptr) {
+        return;
+    }
+    entry->left = introduction.leaves;
+    if (introduction.marked || !entry->member_since || entry->support != Support::kYes) {
         set_support(introduction.sender, introduction.leases);
     }
 }
@@ -143,6 +148,7 @@ void Leases::on_report(Instant now, const Origin& origin, const std::optional<Le
     if (entry == nullptr || !report) {
         return;
     }
+    entry->left = entry->left && origin.incarnation == entry->incarnation;
     const Entry before = *entry;
     take_grant(now, *entry, *report);
     const bool newest = take_request(now, *entry, origin.incarnation, *report);

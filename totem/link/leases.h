@@ -79,6 +79,7 @@ class Leases {
         NodeId node = kNoNode;
         Support support = Support::kUnknown;
         bool listed = true;
+        bool left = false;  // it has announced its leave, so another program may come in its place
         // The number of the ring since which it has been a member without a break.
         std::optional<std::uint64_t> member_since;
         bool candidate = true;

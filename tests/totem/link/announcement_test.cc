@@ -49,6 +49,21 @@ class MissedJoins : public testing::Test {
         const auto grants = leases().take_grants(fabric.now());
         return grants.size() == 1 && grants.front().until > fabric.now();
     }
+    void second_leaves() {
+        fabric.introduce(2);
+        install_ring();
+        fabric.run(kTimeout);
+        fabric.at(2).running = false;
+        leases().on_introduction(
+            {.sender = NodeId{2}, .marked = true, .leaves = true, .leases = true});
+        install_on_first({NodeId{1}});
+    }
+    // The number of lease frames that node 1 sends at once.
+    std::size_t install_on_first(const std::vector<NodeId>& members) {
+        std::vector<totem::Datagram> out;
+        leases().on_ring(fabric.now(), Fabric::kRing.seq, members, out);
+        return out.size();
+    }
     void expect_corosync() {
         EXPECT_FALSE(leases().in_force());
         fabric.run(3 * kTimeout);
@@ -75,6 +90,27 @@ TEST_F(MissedJoins, OfACorosyncThatHasReplacedACrashedTotemd) {
     fabric.settle();
     second_announces(false, false);
     expect_corosync();
+}
+
+TEST_F(MissedJoins, OfAProgramThatHasReplacedATotemdAfterItsLeave) {
+    second_leaves();
+    EXPECT_EQ(install_on_first({NodeId{1}, NodeId{2}}), 0U);
+    EXPECT_TRUE(leases().in_force());  // until its announcement
+    EXPECT_FALSE(holds_grant());
+}
+
+TEST_F(MissedJoins, OfATotemdThatIsBackAfterItsLeave) {
+    second_leaves();
+    start(2, kTimeout);
+    install_ring();
+    second_announces(true, true);
+    fabric.step(2, [this](auto& layer, auto& out) {
+        layer.on_announcement(fabric.now(), {NodeId{1}, true, true}, out);
+    });
+    fabric.settle();
+    EXPECT_TRUE(holds_grant());
+    install_on_first({NodeId{1}});
+    EXPECT_GT(install_on_first({NodeId{1}, NodeId{2}}), 0U);
 }
 
 TEST_F(MissedJoins, TheLeasesKeepTheirFirstBrokenInvariant) {
