@@ -100,10 +100,17 @@ class Preflight(machines.MachinesTest):
             self.lab.start_daemons(node, ["totemd"])
         self.lab.wait_members([1, 2, 3], 15)
         before = [len(self.lab.log(node)) for node in (1, 2, 3)]
+        retransmissions = self.retransmissions()
         out = self.lab.pvecm(1, "preflight", *PEERS)
         self.assertIn("Port 5405 is in use on node2, so port 5406 was tested there.", out)
         for node, seen in enumerate(before, 1):
-            self.assertNotRegex(self.lab.log(node)[seen:], r"membership|[Ff]rame|Token|Retransmit")
+            self.assertNotRegex(self.lab.log(node)[seen:], r"membership|[Ff]rame|Token")
+        self.assertEqual(self.retransmissions(), retransmissions)
+
+    def retransmissions(self):
+        """The log has those of the ring's formation only a second later."""
+        return [int(self.lab.succeed(node, "totemctl", "cmap", "-m", "stats", "-g", "stats.srp.mcast_retx").split()[-1])
+                for node in (1, 2, 3)]
 
     @harness.long_only
     def test_knet_works_with_any_mtu_and_the_real_one_is_shown(self):
