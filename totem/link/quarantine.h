@@ -36,6 +36,7 @@ class Quarantine {
 
   private:
     void judge(Instant now, const Contact& contact, Duration passed);
+    [[nodiscard]] bool has_hidden_break(Instant now, const Contact& contact) const;
     [[nodiscard]] Steadiness::Break find_break(Instant now, const Contact& contact) const;
     void report(NodeId node, bool quarantined, std::vector<Trace>& traces);
     [[nodiscard]] bool finds_unsteady(Instant now, const Contact& contact) const;

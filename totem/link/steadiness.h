@@ -6,6 +6,7 @@
 // docs/internals/link-layer.md has a table of the states and their transitions.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -19,6 +20,8 @@ namespace totem::link {
 class Steadiness {
   public:
     static constexpr int kGoneAfter = 10;  // contact timeouts of silence
+    // This follows from HA, which renews every 10 s and resets after 60 s, not from the token.
+    static constexpr Duration kStarvedAfter = std::chrono::seconds{15};
 
     enum class Break : std::uint8_t {
         kNone,
@@ -35,6 +38,8 @@ class Steadiness {
 
     // It has become known that there was contact at `at`.
     void on_contact(Instant now, Instant at, const Timing& timing);
+    // The peer itself has echoed the heartbeat that was sent at `at`.
+    void on_answer(Instant now, Instant at, const Timing& timing);
     // A heartbeat has come from a new incarnation of the peer.
     void on_restart(Instant now, const Timing& timing);
     void on_round_trip(Instant now, Duration trip, const Config& config) {
@@ -48,6 +53,8 @@ class Steadiness {
     [[nodiscard]] std::optional<Duration> silence(Instant now) const {
         return trip_.known() ? std::optional(now - contact_at_ - trip_.last()) : std::nullopt;
     }
+    // Direct contact has had no break for `period`, whatever gossip says.
+    [[nodiscard]] bool answers(Instant now, const Timing& timing, Duration period = {}) const;
     // Since the last round. That is a break, however short the silence was.
     [[nodiscard]] bool restarted() const { return restarted_; }
     // Its breaks have starved the ring, and it has not been given another try yet.
@@ -83,7 +90,9 @@ class Steadiness {
     Instant serving_since_{};  // in kProbation: when a ring first served without it
     bool restarted_ = false;
     Instant contact_at_{};
-    Instant returned_at_{};  // the end of the last break
+    Instant returned_at_{};    // the end of the last break
+    Instant answered_at_{};    // the last direct contact
+    Instant answers_since_{};  // the end of its last break
     RoundTrip trip_;
 };
 

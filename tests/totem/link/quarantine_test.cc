@@ -441,6 +441,32 @@ TEST_F(QuarantineTest, TheNodeBehindTheLineBlamesNoPeerHoweverLongItFlaps) {
     EXPECT_FALSE(ever_quarantined(3));
 }
 
+// Node 3 always answers one of the others, so their gossip is never old for long.
+TEST_F(QuarantineTest, CountsTheBreaksThatGossipHidesOnceTheRingStarves) {
+    const auto lose_in_turn = [this](int times) {
+        for (int time = 0; time < times; ++time) {
+            pass(300ms, between(3, {1}));
+            pass(300ms, between(3, {2}));
+        }
+    };
+    serves = true;
+    lose_in_turn(40);
+    EXPECT_FALSE(ever_quarantined(1) || ever_quarantined(2));
+    serves = false;
+    lose_in_turn(50);
+    EXPECT_TRUE(quarantined_by(1) && quarantined_by(2));
+    EXPECT_FALSE(ever_quarantined(3));
+}
+
+TEST_F(QuarantineTest, ANodeInQuarantineBlamesNoPeer) {
+    starve();
+    for (int time = 0; time < 5; ++time) {
+        pass(kTimeout * 9 / 10, between(1, {2, 3}));
+        pass(kTimeout * 4 / 10, nothing);
+    }
+    EXPECT_FALSE(ever_quarantined(3));
+}
+
 TEST_F(QuarantineTest, IsSuspendedWhenASoundNodeFails) {
     starve();
     pass(kTimeout * 12 / 10, between(2, {1, 3}));
