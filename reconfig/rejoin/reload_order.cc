@@ -22,7 +22,10 @@ bool reload_waits(const Setup& running, const Setup& next, const RingState& ring
         if (gain != 0 && node.id == running.self) {
             return false;
         }
-        const std::uint32_t late = member->version < next.version ? gain : 0;
+        // After an edit that did not reach every disk, two files can have one version.
+        const bool runs_another =
+            member->version == next.version && member->votes.value_or(node.votes) < node.votes;
+        const std::uint32_t late = member->version < next.version || runs_another ? gain : 0;
         announced.held += node.votes - late;
         to_come += late;
     }

@@ -47,11 +47,14 @@ QuorumFacts votes_without_provider(const Setup& setup, const RingState& ring) {
 
 RingState ring_state_of(const Setup& setup, const RingServices& services) {
     RingState ring;
+    const votequorum::Ballot* ballot = services.ballot;
     for (const NodeId node : services.members) {
         const std::string key = "runtime.members." + std::to_string(raw(node)) + ".config_version";
         ring.members.push_back({node, services.map.find_u64(key).value_or(0)});
+        if (ballot != nullptr && ballot->voters().contains(node)) {
+            ring.members.back().votes = ballot->voters().at(node).votes;
+        }
     }
-    const votequorum::Ballot* ballot = services.ballot;
     ring.quorum = quorum_of(ballot != nullptr ? votes_by_ballot(setup, *ballot)
                                               : votes_without_provider(setup, ring));
     ring.expects_more = ballot != nullptr && votequorum::expects_unlisted_votes(*ballot);

@@ -109,8 +109,10 @@ bool ConfigReloads::was_awaited_in_vain(const ClusterConfig& file, const QuorumV
             return older.version < file.version && older.votes_of(member) < file.votes_of(member);
         };
         const Node& node = nodes_[index];
-        const bool late =
-            node.file.version < file.version || node.loaded_at >= written->second + kReloadWaitsFor;
+        const bool runs_another =
+            node.file.version == file.version && node.file.votes_of(member) < file.votes_of(member);
+        const bool late = node.file.version < file.version || runs_another ||
+                          node.loaded_at >= written->second + kReloadWaitsFor;
         if (late && std::ranges::any_of(ring.files, gives_fewer)) {
             return true;
         }

@@ -40,6 +40,13 @@ TEST(ReloadOrder, AMemberMayLackTheVoteOfTheDevice) {
     EXPECT_FALSE(reload_waits(file_of(1, 1, {1, 1}), next, ring));
 }
 
+TEST(ReloadOrder, AnotherFileOfTheSameVersionDoesNotEndTheWait) {
+    RingState ring{Quorum::kMajority, false, {{NodeId{1}, 2, 1}, {NodeId{2}, 1, 1}}};
+    EXPECT_TRUE(reload_waits(file_of(2, 1, {1, 1, 1}), file_of(2, 2, {2, 1, 1}), ring));
+    ring.members.front().votes = 2;
+    EXPECT_FALSE(reload_waits(file_of(2, 1, {1, 1, 1}), file_of(2, 2, {2, 1, 1}), ring));
+}
+
 TEST(ReloadOrder, NoNodeWaitsInVain) {
     EXPECT_FALSE(waits(2, {2, 1, 1}, {1, 1, 1}));
     EXPECT_FALSE(waits(2, {1, 1, 2}, {1, 1}));
