@@ -46,7 +46,8 @@ enum class Feature : std::uint8_t {
 
 struct Coverage {
     static constexpr std::size_t kStates = 4;
-    static constexpr std::size_t kReasons = 21;
+    static constexpr std::size_t kReasons =
+        static_cast<std::size_t>(totem::GatherReason::kExcluded) + 1;
     static constexpr std::size_t kKinds = 6;   // of frames
     static constexpr std::size_t kInputs = 8;  // the six kinds, damaged ones, Wake
     static constexpr std::size_t kFates = 3;

@@ -21,6 +21,8 @@ TEST(Coverage, NamesWhatNeverHappened) {
     EXPECT_TRUE(misses(coverage, "commit > recovery"));
     EXPECT_TRUE(misses(coverage, "gather for reason 6"));
     EXPECT_FALSE(misses(coverage, "gather for reason 1"));
+    EXPECT_TRUE(misses(coverage, "gather for reason 19"));
+    EXPECT_FALSE(misses(coverage, "gather for reason 20")) << "there is no such reason";
     EXPECT_TRUE(misses(coverage, "token moves in recovery"));
     EXPECT_FALSE(misses(coverage, "commit taken in operational"));
 
