@@ -40,7 +40,7 @@ class FileConflicts : public Checker {
         const NodeMask group = mask_of_ids(event.status->members);
         node.met_at = std::exchange(node.group, group) != group ? event.where.at : node.met_at;
         if (node.obstacle == cfs::Obstacle::kConflict && before != node.obstacle &&
-            applies("S23", lost_majority(*ledger_))) {
+            applies("S23", ledger_->disks_trusted() ? nullptr : kLostMajority)) {
             check(event, node);
         }
         overridden_ &= has_met_all(event) ? ~mask_of(event.where.node) : overridden_;
