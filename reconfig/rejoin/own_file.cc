@@ -71,6 +71,7 @@ void OwnFile::load(const Setup& setup) {
     }
     if (file != own_.file) {
         follow_rollback(file);
+        rival_ = {};
         take_forks(forks_behind(file, origin_.forks));
         const bool succeeds = own_.file.version < file.version;
         predecessor_ = succeeds && own_.is_edited() ? std::optional(before) : std::nullopt;
@@ -163,6 +164,7 @@ void OwnFile::follow(Instant now, const Setup& setup, const RingState& ring, con
     for (const auto& [node, peer] : peers) {
         if (peer.answered && peer.standing) {
             learn(*peer.standing);
+            notice_rival(*peer.standing);
         }
     }
     confirm(setup, ring, peers);
@@ -172,6 +174,16 @@ void OwnFile::follow(Instant now, const Setup& setup, const RingState& ring, con
     stop_ignoring(now, peers);
     ignore_outvoted(now, peers);
     notice_takeover(now, peers);
+}
+
+// An administrator may copy that file to a majority. Its fork then ends, and it looks like a
+// successor of this one.
+void OwnFile::notice_rival(const Standing& theirs) {
+    const auto fork = std::ranges::mismatch(theirs.forks, own_.forks).in1;
+    if (own_.is_confirmed() && theirs.file.version > own_.file.version &&
+        fork != theirs.forks.end() && fork->base < own_.file.version) {
+        rival_ = std::max(rival_, theirs.file);
+    }
 }
 
 // The keeper remembers it, since that ring loses its override whenever one of its nodes reboots.
@@ -364,7 +376,8 @@ bool OwnFile::yield_to(const Standing& donor) {
     const bool kept_alone = own_.keeper && own_.members != donor.members;
     // A node that was added by a forced file has no record yet.
     const bool edited = own_.is_edited() || (own_.is_draft() && !own_.forks.empty());
-    return rolled_back_ || kept_alone || edited || is_forked_from(own_, donor);
+    return rolled_back_ || kept_alone || edited || is_forked_from(own_, donor) ||
+           donor.file == rival_;
 }
 
 void OwnFile::update_standing() {

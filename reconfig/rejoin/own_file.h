@@ -37,6 +37,7 @@ class OwnFile {
     void keep(const Confirmed& record);
     void take_forks(std::vector<Fork> forks);
     void learn(const Standing& theirs);
+    void notice_rival(const Standing& theirs);
     void confirm(const Setup& setup, const RingState& ring, const Peers& peers);
     void follow_members(const Setup& setup, const RingState& ring);
     void follow_quorum(const RingState& ring, const Peers& peers);
@@ -50,6 +51,8 @@ class OwnFile {
     Confirmed running_;  // the record that the running file would get
     // The file before the running one, if this node has not seen it confirmed. Others may have.
     std::optional<Confirmed> predecessor_;
+    // A file with a higher version, whose fork began before the running one.
+    FileId rival_;
     bool loaded_in_majority_ = false;  // see Candidate
     bool had_majority_ = false;        // since the start
     bool lost_member_ = false;         // likewise; only noted in a ring with a sole majority
