@@ -189,12 +189,13 @@ struct FaultOf {
     }
 };
 
-Scenario scenario_of(std::uint64_t seed, const Cluster& cluster, const std::vector<Episode>& all) {
+Scenario scenario_of(std::uint64_t seed, const Cluster& cluster, const std::vector<Episode>& all,
+                     std::chrono::seconds length) {
     Request request;
     request.profile = cluster.files ? "one-fault-files" : "calm";
     request.timers = Timers::kShort;  // for which the times of the episodes are drawn
     request.nodes = cluster.nodes;
-    request.seconds = 15 + 8 * static_cast<std::uint32_t>(all.size());
+    request.seconds = static_cast<std::uint32_t>(length.count());
     Scenario scenario = draw_scenario(request, seed);
     scenario.options.two_node = false;
     scenario.options.quorum.device_votes = cluster.device ? 1 : 0;
@@ -219,6 +220,20 @@ Scenario scenario_of(std::uint64_t seed, const Cluster& cluster, const std::vect
         scenario.schedule.insert(scenario.schedule.end(), faults.begin(), faults.end());
     }
     return scenario;
+}
+
+// The profile with files checks the ring soon after the heal, so the last fault must have had its
+// time to recover by then.
+Scenario scenario_of(std::uint64_t seed, const Cluster& cluster, const std::vector<Episode>& all) {
+    const std::chrono::seconds length{15 + 8 * all.size()};
+    const Scenario draft = scenario_of(seed, cluster, all, length);
+    Duration missing{};
+    for (const Fault& fault : draft.schedule) {
+        const Duration over = fault.at + fault.lasts + recovery_bound(draft.options);
+        missing = std::max(missing, over - draft.options.heal_at);
+    }
+    return scenario_of(seed, cluster, all,
+                       length + std::chrono::ceil<std::chrono::seconds>(missing));
 }
 
 TEST(PartitionSchedules, KeepThePromises) {
