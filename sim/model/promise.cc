@@ -284,6 +284,18 @@ class Promises {
         return promise;
     }
 
+    // Several parts return just as their `consensus` expires. One may then hear the other give it
+    // up, and come to the majority with a larger fail set (protocol.md, GATHER).
+    [[nodiscard]] bool may_accuse_each_other(const std::vector<NodeMask>& parts,
+                                             NodeMask majority) const {
+        const Duration expires = options_->ring.token + options_->ring.consensus;
+        const auto is_one_of_several = [&](NodeMask part) {
+            return part != majority && (part | majority) != everybody_;
+        };
+        return std::chrono::abs(lasts_ - expires) <= options_->ring.hold + ring_change() &&
+               std::ranges::any_of(parts, is_one_of_several);
+    }
+
     [[nodiscard]] Promise partition(const Graph& graph) const {
         const std::vector<NodeMask> parts = components_of(graph, everybody_);
         const auto largest = std::ranges::find_if(parts, [this](NodeMask part) {
@@ -309,6 +321,9 @@ class Promises {
             *largest == everybody_ ? masked(relay, contact_) : lost(everybody_ & ~*largest, pause);
         promise.slowdown = relayed ? 2 : 1;
         promise.refusing = has_lease() && promise.served != 0 ? everybody_ & ~*largest : 0;
+        if (promise.end.pause && may_accuse_each_other(parts, *largest)) {
+            *promise.end.pause += options_->ring.consensus;
+        }
         if (!one_relay_suffices(graph, parts) || (heard && !fast_)) {
             promise.begin = promise.end = none().begin;
         }
