@@ -27,6 +27,7 @@ class Steadiness {
         kNone,
         kBlamed,  // contact with the peer is broken, and that with a quorum is not
         kShared,  // both are broken, so the fault may be this node's own
+        kHidden,  // like kBlamed, but only direct contact is broken, and the ring starves
     };
     // What one round of heartbeats has found.
     struct Round {
@@ -83,7 +84,8 @@ class Steadiness {
     State state_ = State::kAdmitted;
     Instant served_at_{};
     Duration blamed_{};        // the time of its breaks since `served_at_`
-    int restarts_ = 0;         // those of them that were restarts
+    Duration hidden_{};        // the time of its hidden breaks since then
+    int restarts_ = 0;         // those of its breaks that were restarts
     Instant broke_at_{};       // the last contact before the first of them
     Instant blamed_at_{};      // the last round in which it was blamed
     Duration calm_{};          // the length of its present or last return between blamed breaks

@@ -458,6 +458,15 @@ TEST_F(QuarantineTest, CountsTheBreaksThatGossipHidesOnceTheRingStarves) {
     EXPECT_FALSE(ever_quarantined(3));
 }
 
+TEST_F(QuarantineTest, AFewLostHeartbeatsAfterAnOutageAreNoSecondBreak) {
+    pass(20s, nothing);
+    pass(8s, between(3, {1, 2}));
+    pass(1s, nothing);
+    pass(300ms, between(3, {1}));
+    pass(1s, nothing);
+    EXPECT_FALSE(ever_quarantined(1));
+}
+
 TEST_F(QuarantineTest, ANodeInQuarantineBlamesNoPeer) {
     starve();
     for (int time = 0; time < 5; ++time) {
