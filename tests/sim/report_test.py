@@ -63,7 +63,8 @@ class Report(SimulatorTest):
         return seen
 
     def test_partition(self):
-        seen = self.page("partition --nodes 5 --sites 2 --latency 8ms --loss 0.5% --seeds 1")
+        # With fast exclusion, writes wait so briefly that the label does not fit into its bar.
+        seen = self.page("partition --nodes 5 --sites 2 --latency 8ms --loss 0.5% --seeds 1 --fast-exclusion no")
         self.assertEqual(len(seen["charts"]), 2)
         self.assertLessEqual({"node1", "node5", "site B", "ring of 4,5", "no quorum", "writable", "writes wait",
                               "partition into site A / site B"}, set(seen["words"]))
@@ -82,7 +83,8 @@ class Report(SimulatorTest):
         self.assertIn("The main cause for node3 is quarantine", seen["text"])
 
     def test_plan(self):
-        self.assertIn("watchdog", self.page("plan --nodes 5 --latency 4ms --token 20s", 1)["words"])
+        seen = self.page("plan --nodes 5 --latency 4ms --token 20s --fast-exclusion no", 1)
+        self.assertIn("watchdog", seen["words"])
 
     def test_many_nodes_on_a_narrow_screen(self):
         seen = self.page("partition --nodes 20 --sites 2 --latency 2ms --after 5s --writes 0/s", size="500,1500")
