@@ -19,7 +19,7 @@ using Texts = std::vector<std::string>;
 constexpr std::array kTables{
     "tests/invariants/replica_test.cc",    "tests/invariants/files_test.cc",
     "tests/invariants/leases_test.cc",     "tests/cfs/election_invariants_test.cc",
-    "tests/totem/link/quarantine_test.cc", "tests/votequorum/lowering_test.cc"};
+    "tests/totem/link/steadiness_test.cc", "tests/votequorum/lowering_test.cc"};
 
 // No state breaks these, only wrong code.
 struct Planted {
