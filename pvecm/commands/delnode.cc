@@ -10,6 +10,7 @@
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/rename/mentions.h"
+#include "pvecm/rename/places.h"
 #include "totem/config/device.h"
 
 namespace pvecm {
@@ -107,6 +108,10 @@ std::string not_known(const std::string& name) {
     return "Node/IP: " + name + " is not a known host of the cluster.";
 }
 
+std::string not_known_but(const std::string& name, const totem::config::NodeConfig& listed) {
+    return not_known(name) + " The node list has " + listed.name + "; give that name.";
+}
+
 // Such a node's directory has its short name, and must not pass for that of a removed node.
 Error check_not_listed_with_domain(const totem::config::ClusterConfig& config,
                                    const std::string& name) {
@@ -116,7 +121,26 @@ Error check_not_listed_with_domain(const totem::config::ClusterConfig& config,
     if (node == config.nodes.end()) {
         return std::nullopt;
     }
-    return not_known(name) + " The node list has " + node->name + "; give that name.";
+    return not_known_but(name, *node);
+}
+
+// The listed node whose name differs only in its domain or case. The files' lines mean that node.
+const totem::config::NodeConfig* find_namesake(const totem::config::ClusterConfig& config,
+                                               const std::string& name) {
+    const auto node = std::ranges::find_if(config.nodes, [&](const auto& listed) {
+        return renaming::same_host_name(renaming::short_name(listed.name),
+                                        renaming::short_name(name));
+    });
+    return node == config.nodes.end() || totem::config::IpAddress::parse(name) ? nullptr : &*node;
+}
+
+std::string refuse_unknown(Context& context, const totem::config::ClusterConfig& config,
+                           const std::string& name) {
+    if (const auto* namesake = find_namesake(config, name)) {
+        return not_known_but(name, *namesake);
+    }
+    list_mentions(context, name, Listing::kAll);
+    return not_known(name);
 }
 
 Error delete_node(Context& context, const Values& values) {
@@ -141,8 +165,7 @@ Error delete_node(Context& context, const Values& values) {
                          StagedChange::was_interrupted(context, removal_subject(given)) ||
                          std::ranges::count(view->listed, name, &ListedNode::name) != 0;
     if (node == nullptr && !remains) {
-        list_mentions(context, name, Listing::kAll);
-        return not_known(given);
+        return refuse_unknown(context, file->config, given);
     }
     if (node != nullptr) {
         list_mentions(context, name, Listing::kReplication);
@@ -164,7 +187,11 @@ Error delete_node(Context& context, const Values& values) {
     } else {
         fit_device_to_nodes(context, context.out);
     }
-    list_mentions(context, name, node != nullptr ? Listing::kRest : Listing::kAll);
+    if (node != nullptr) {
+        list_mentions(context, name, Listing::kRest);
+    } else if (find_namesake(file->config, name) == nullptr) {
+        list_mentions(context, name, Listing::kAll);
+    }
     return std::nullopt;
 }
 

@@ -249,4 +249,14 @@ TEST_F(Rename, DelnodeTakesNoListedNodeForOneThatIsGone) {
               "tre.example.com; give that name.\n");
 }
 
+TEST_F(Rename, DelnodeAsksForNoEditOfWhatNamesAListedNode) {
+    put("pve/storage.cfg", "dir: x\n\tnodes uno,tre\n");
+    for (const auto& [given, listed] :
+         {std::pair{"tre.example.com", "tre"}, {"TRE", "tre"}, {"uno.example.com", "uno"}}) {
+        EXPECT_EQ(refusal({"delnode", given, "-purge"}),
+                  "Node/IP: "s + given + " is not a known host of the cluster. The node list has " +
+                      listed + "; give that name.\n");
+    }
+}
+
 }  // namespace pvecm_test::rename_test
