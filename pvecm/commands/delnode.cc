@@ -143,6 +143,15 @@ std::string refuse_unknown(Context& context, const totem::config::ClusterConfig&
     return not_known(name);
 }
 
+void list_mentions_after_removal(Context& context, const totem::config::ClusterConfig& before,
+                                 const std::string& name, bool was_listed) {
+    if (was_listed) {
+        list_mentions(context, name, Listing::kRest);
+    } else if (find_namesake(before, name) == nullptr) {
+        list_mentions(context, name, Listing::kAll);
+    }
+}
+
 Error delete_node(Context& context, const Values& values) {
     const auto view = view_of_cluster(context);
     const auto file = view ? read_shared_config(context) : totem::Unexpected{view.error()};
@@ -187,11 +196,7 @@ Error delete_node(Context& context, const Values& values) {
     } else {
         fit_device_to_nodes(context, context.out);
     }
-    if (node != nullptr) {
-        list_mentions(context, name, Listing::kRest);
-    } else if (find_namesake(file->config, name) == nullptr) {
-        list_mentions(context, name, Listing::kAll);
-    }
+    list_mentions_after_removal(context, file->config, name, node != nullptr);
     return std::nullopt;
 }
 
