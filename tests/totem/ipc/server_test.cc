@@ -1,21 +1,24 @@
 // The clients' server against libqb's own client: what every program linked with Debian's libraries
 // relies on (ipc.md 1 to 4), and what a slow or hostile one must not be able to do.
-#include <array>
 #include <cerrno>
 #include <condition_variable>
 #include <csignal>
-#include <filesystem>
 #include <mutex>
 #include <random>
-#include <set>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <gtest/gtest.h>
 
 #include "tests/totem/ipc/toy_daemon.h"
+#include "tests/totem/ipc/truncating_client.h"
+
+#ifdef __SANITIZE_ADDRESS__
+// libqb abandons the rings of a client that has truncated them, and offers no way to free them.
+// A lost connection still shows, since it is allocated elsewhere.
+extern "C" const char* __lsan_default_suppressions() { return "leak:qb_rb_open_2"; }
+#endif
 
 namespace {
 
@@ -24,57 +27,7 @@ using totem::ipc::LogLevel;
 using totem::ipc::ServerOptions;
 using toy::Client;
 using toy::eventually;
-
-// A client that cuts the memory that it shares with the daemon to nothing. It must not use libqb
-// any more, not even to disconnect.
-class Truncating {
-  public:
-    enum class When : std::uint8_t { kAtOnce, kOnceServed };
-    explicit Truncating(const std::string& name, When when = When::kOnceServed) {
-        const std::set<std::string> before = shared_files();
-        qb_ipcc_connection_t* connection = qb_ipcc_connect(name.c_str(), 1024 * 1024);
-        if (connection == nullptr || (when == When::kOnceServed && !served(connection))) {
-            return;
-        }
-        qb_ipcc_fd_get(connection, &fd_);
-        for (const std::string& file : shared_files()) {
-            if (!before.contains(file)) {
-                // Cut the first, and the daemon may remove the others.
-                truncated_ += ::truncate(file.c_str(), 0) == 0 ? 1 : 0;
-            }
-        }
-    }
-    [[nodiscard]] bool truncated() const { return truncated_ > 0; }
-    // The daemon looks into its memory.
-    void knock() const {
-        const char byte = 0;
-        static_cast<void>(::send(fd_, &byte, 1, MSG_NOSIGNAL));
-    }
-
-  private:
-    static bool served(qb_ipcc_connection_t* connection) {
-        qb_ipc_request_header request{toy::kEcho, sizeof request};
-        std::array<char, 256> reply{};
-        return qb_ipcc_send(connection, &request, sizeof request) > 0 &&
-               qb_ipcc_recv(connection, reply.data(), reply.size(), 5000) > 0;
-    }
-    // Only of this test's daemon and clients, both of this process.
-    static std::set<std::string> shared_files() {
-        const std::string pid = std::to_string(::getpid());
-        std::set<std::string> files;
-        for (const auto& directory : std::filesystem::directory_iterator("/dev/shm")) {
-            if (directory.path().filename().string().starts_with("qb-" + pid + "-" + pid + "-")) {
-                for (const auto& file : std::filesystem::directory_iterator(directory.path())) {
-                    files.insert(file.path().string());
-                }
-            }
-        }
-        return files;
-    }
-
-    int fd_ = -1;
-    int truncated_ = 0;
-};
+using toy::Truncating;
 
 class ServerTest : public ::testing::Test {
   protected:
