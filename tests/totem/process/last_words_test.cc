@@ -3,6 +3,7 @@
 
 #include <csignal>
 #include <stdexcept>
+#include <sys/mman.h>
 #include <thread>
 
 #include <gtest/gtest.h>
@@ -28,14 +29,15 @@ TEST(LastWordsDeathTest, OfAFailedCheck) {
         ::testing::KilledBySignal(SIGABRT), "emerg .*internal error: one == 2 is false at ");
 }
 
+// UBSan would end the process before a store through a null pointer.
 TEST(LastWordsDeathTest, OfAFault) {
     EXPECT_EXIT(
         {
             Log log("last-words-test");
             const LastWords words(log);
             log.go_to_background();
-            volatile int* nowhere = nullptr;
-            *nowhere = 1;
+            void* page = ::mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+            *static_cast<volatile int*>(page) = 1;
         },
         failed, "emerg .*internal error: killed by signal 11 .Segmentation fault.");
 }
