@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -19,9 +20,10 @@ inline constexpr RingId kSecond{NodeId{1}, 12};
 // A recorder with every checker, and the words to tell it a history of three nodes.
 class History {
   public:
-    explicit History(Options options = {}) : recorder_(Seq{0}, 3, options.votes) {
-        options.nodes = 3;
-        add_all_checkers(recorder_, options);
+    explicit History(Options options = {})
+        : options_(std::move(options)), recorder_(Seq{0}, 3, options_.votes) {
+        options_.nodes = 3;
+        add_all_checkers(recorder_, options_);
     }
 
     void start(std::uint32_t node, std::uint64_t stored = 0) {
@@ -97,6 +99,7 @@ class History {
   private:
     static std::uint64_t hash(RingId ring, std::uint32_t seq) { return ring.seq * 1000 + seq; }
 
+    Options options_;  // checkers point to it
     Recorder recorder_;
 };
 
