@@ -23,7 +23,7 @@ class Truncating {
     enum class When : std::uint8_t { kAtOnce, kOnceServed };
     explicit Truncating(const std::string& name, When when = When::kOnceServed) {
         const std::set<std::string> before = shared_files();
-        qb_ipcc_connection_t* connection = qb_ipcc_connect(name.c_str(), 1024 * 1024);
+        qb_ipcc_connection_t* connection = qb_ipcc_connect(name.c_str(), std::size_t{1} << 20);
 #ifdef __SANITIZE_ADDRESS__
         __lsan_ignore_object(connection);  // only a disconnect would free it
 #endif
@@ -55,12 +55,14 @@ class Truncating {
     // Only of this test's daemon and clients, both of this process.
     static std::set<std::string> shared_files() {
         const std::string pid = std::to_string(::getpid());
+        const std::string prefix = "qb-" + pid + "-" + pid + "-";
         std::set<std::string> files;
         for (const auto& directory : std::filesystem::directory_iterator("/dev/shm")) {
-            if (directory.path().filename().string().starts_with("qb-" + pid + "-" + pid + "-")) {
-                for (const auto& file : std::filesystem::directory_iterator(directory.path())) {
-                    files.insert(file.path().string());
-                }
+            if (!directory.path().filename().string().starts_with(prefix)) {
+                continue;
+            }
+            for (const auto& file : std::filesystem::directory_iterator(directory.path())) {
+                files.insert(file.path().string());
             }
         }
         return files;
