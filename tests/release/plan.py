@@ -124,8 +124,9 @@ def part_all(tests: list[Test], short: list[Case]) -> Iterator[Unit]:
         yield Unit(f"all/{name}", stage(name), ALL_PROCESSORS)
     for name in "local-cluster", "quickstart":
         yield Unit(f"all/{name}", stage(name), WAITS, [TESTS])
-    files = output("git", "ls-files", "-z").split("\0")[:-1]
-    sources = [name for name in files if name.endswith((".cc", ".h"))]
+    folders = [folder for folder in ROOT.iterdir() if not re.fullmatch(r"\.git|build|build-.*", folder.name)]
+    sources = sorted(str(path.relative_to(ROOT)) for folder in folders for path in folder.rglob("*")
+                     if path.suffix in (".cc", ".h"))
     lints = [f"all/lint@{shard + 1}" for shard in range(SHARDS)]
     for shard, name in enumerate(lints):
         own = sources[shard * len(sources) // SHARDS:(shard + 1) * len(sources) // SHARDS]

@@ -1,6 +1,8 @@
 """./check --release leaves out no case on daemons, and counts what the units print."""
 
+import os
 import unittest
+from unittest import mock
 
 import lab_cases
 import plan
@@ -44,6 +46,12 @@ class Plan(unittest.TestCase):
         self.assertEqual([each.name for each in by_name.values() if each.is_lab and not each.cases],
                          ["all/cfs_fuse_mount_test"], "a script without a case to run would fail")
         self.assertEqual(by_name["all/e2e_cfsd_admin"].load, unit.ALONE)
+
+    def test_the_lint_is_planned_in_a_source_archive_too(self):
+        with mock.patch.dict(os.environ, GIT_DIR=os.devnull):
+            linted = [name for each in plan.part_all([], []) if "lint@" in each.name for name in each.command[3:]]
+        self.assertEqual([linted.count(name) for name in ("totemd/main.cc", "totem/core/check.h")], [1, 1])
+        self.assertEqual([name for name in linted if name.startswith("build")], [])
 
     def test_a_case_grows_by_what_it_names(self):
         mentions = lab_cases.Mentions(SOURCE)
