@@ -134,6 +134,9 @@ class Unconfirmed(machines.MachinesTest):
             lab.start_daemons(node)
         lab.wait_writable([1, 2], 60)
         wait_for("the cluster's corosync.conf", lambda: lab.attempt(1, "test", "-e", SHARED_CONF)[0] == 0, 30)
+        for node in 1, 2:  # totemd stores them up to 2 s after the ring has formed
+            wait_for("the ring's settings",
+                     lambda: lab.attempt(node, "test", "-e", "/var/lib/corosync/totemd_settings")[0] == 0, 30)
         lab.shell(1, FILES)
         return lab
 
