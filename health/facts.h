@@ -99,6 +99,7 @@ struct ReplicaFacts {
     Nodes members{};  // whose cfsd is in its group
     Nodes synced{};   // those that have its files; empty between epochs
     Nodes lagging{};
+    Nodes slow_disks{};  // that writes wait for
     bool local = false;
     std::string release{};  // empty: too old to tell
     WriteReport writes{};

@@ -59,6 +59,19 @@ class FileCheck {
         }
     }
 
+    // A disk whose commit is stuck has been named by check().
+    void check_slow_disks() {
+        Nodes slow = own().slow_disks;
+        for (const ReplicaFacts& replica : facts_->replicas) {
+            if (replica.storing >= kSlowMillis) {
+                std::erase(slow, replica.node);
+            }
+        }
+        if (!slow.empty()) {
+            found_->push_back({.cause = Cause::kSlowDisk, .nodes = slow, .variant = "writes"});
+        }
+    }
+
   private:
     [[nodiscard]] const ReplicaFacts& own() const { return facts_->replicas.front(); }
 
@@ -267,6 +280,7 @@ void check_files(const Facts& facts, Findings& found) {
         check.check(replica);
     }
     check.check_lagging();
+    check.check_slow_disks();
     if (!facts.saved_on.empty()) {
         // A restore can delete guests, and a dismissal their only copy. So neither is the remedy.
         found.push_back({.cause = Cause::kSavedChanges,

@@ -96,6 +96,9 @@ struct State {
     std::string rule{};       // its name; empty: there is none
     std::string rule_text{};  // its reason, for people
     std::uint32_t kept = 0;   // a node of the side that it kept; 0 in a conflict
+    // As in cfs::Status. Release 0.12.0 sends neither.
+    Nodes slow_disks{};
+    bool backlogs_count = true;
 };
 
 inline constexpr std::string_view kRegular = "file";

@@ -187,7 +187,9 @@ void GroupThread::on(Instant now, Asked& item) {
     }
     const std::uint64_t ticket = next_ticket_++;
     waiting_[ticket] = std::move(item.completion);
-    step(now, Submit{ticket, item.wish.time, std::move(item.wish.change), true, item.wish.caller});
+    Wish& wish = item.wish;
+    step(now, Submit{ticket, wish.time, std::move(wish.change), true, wish.caller, wish.process,
+                     wish.temporary});
 }
 
 void GroupThread::on(Instant now, StoreThread::Answer& item) {

@@ -97,6 +97,7 @@ bool StoreThread::stop(std::chrono::steady_clock::time_point deadline) {
 std::optional<Instant> StoreThread::pump(std::unique_lock<std::mutex> lock) {
     const Instant now = clock_now();
     std::optional<Backlog::Report> report;
+    std::optional<Synced> synced;
     bool work = false;
     while (auto action = backlog_.next(now)) {
         if (const auto* commit = std::get_if<Backlog::Commit>(&*action)) {
@@ -106,6 +107,8 @@ std::optional<Instant> StoreThread::pump(std::unique_lock<std::mutex> lock) {
             backlog_.file_written(file_.write(*write));
         } else if (std::holds_alternative<Backlog::RemoveFile>(*action)) {
             file_.remove();
+        } else if (const auto* reached = std::get_if<Synced>(&*action)) {
+            synced = *reached;
         } else {
             report = std::get<Backlog::Report>(std::move(*action));
         }
@@ -119,8 +122,11 @@ std::optional<Instant> StoreThread::pump(std::unique_lock<std::mutex> lock) {
         listeners_.saved(*report->batch->aside);
     }
     if (report) {
-        listeners_.done(report->result ? Answer(Stored{report->result->backup})
+        listeners_.done(report->result ? Answer(Stored{report->result->backup, report->early})
                                        : StoreFailed{report->result.error()});
+    }
+    if (synced) {
+        listeners_.done(*synced);
     }
     return wake_at;
 }

@@ -20,11 +20,11 @@ namespace cfs {
 
 class StoreThread {
   public:
-    using Answer = std::variant<Stored, StoreFailed, Loaded>;
+    using Answer = std::variant<Stored, StoreFailed, Loaded, Synced>;
     using Job = std::function<void(Store&)>;
     // These are called in any thread.
     struct Listeners {
-        std::function<void(Answer answer)> done;  // once for each commit() or reload()
+        std::function<void(Answer answer)> done;  // for each commit() or reload(), and Synced
         std::function<void(const Aside&)> saved;  // before `done`, if the batch has saved changes
     };
     StoreThread(std::unique_ptr<Store> store, Backlog backlog, BacklogFile file,

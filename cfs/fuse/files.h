@@ -27,7 +27,9 @@ struct Wish {
     std::uint64_t time = 0;  // s, wall clock of this node
     Change change{};
     std::shared_ptr<const void> owner{};  // keeps what the views in `change` point at
-    std::uint64_t caller = 0;             // as in Submit
+    std::uint64_t caller = 0;             // as in Submit, like the next two
+    std::uint32_t process = 0;
+    bool temporary = false;
 };
 
 // What became of it: cfs::Answer without the ticket.

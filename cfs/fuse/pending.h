@@ -49,6 +49,15 @@ class Pending {
         return waiting_.contains(ticket);
     }
 
+    // The thread that has asked; 0 if it no longer waits.
+    [[nodiscard]] std::uint32_t process_of(Ticket ticket) {
+        const std::lock_guard lock(mutex_);
+        const auto found = waiting_.find(ticket);
+        return found == waiting_.end()
+                   ? 0
+                   : static_cast<std::uint32_t>(fuse_req_ctx(found->second.request)->pid);
+    }
+
     // Answers all, and whatever is added later, with this error.
     void close(int error);
 

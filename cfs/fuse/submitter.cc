@@ -77,6 +77,7 @@ void Submitter::submit(fuse_req_t request, Change change, Then then) {
 void Submitter::submit(Ticket ticket, Change change, Then then) {
     Wish wish = with_own_copies(std::move(change));
     wish.caller = static_cast<std::uint64_t>(ticket);
+    wish.process = pending_.process_of(ticket);
     Files::Completion completion = [this, owner = owner_, ticket, wish,
                                     then = std::move(then)](const Done& done) {
         const auto alive = owner.lock();
@@ -103,6 +104,8 @@ void Submitter::send(const Wish& wish, Files::Completion ended) {
     Wish own = with_own_copies(wish.change);
     own.time = wish.time;
     own.caller = wish.caller;
+    own.process = pending_.process_of(Ticket{wish.caller});
+    own.temporary = wish.caller == 0;  // only the rename of a deferred file has a caller
     Files::Completion completion = [this, owner = owner_, own,
                                     ended = std::move(ended)](const Done& done) {
         const auto alive = owner.lock();

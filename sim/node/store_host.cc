@@ -62,6 +62,8 @@ void StoreHost::run(Instant now) {
             write_file(now, *write);
         } else if (const auto* done = std::get_if<Backlog::Report>(&*action)) {
             report(now, *done);
+        } else if (const auto* synced = std::get_if<cfs::Synced>(&*action)) {
+            synced_ = *synced;
         } else {
             file_.clear();
         }
@@ -89,7 +91,7 @@ void StoreHost::report(Instant now, const cfs::Backlog::Report& report) {
     opened_.follow(*report.batch);
     held_ = opened_;
     reported_early_ = disk_.busy() || !backlog_->empty();
-    answer_ = cfs::Stored{report.result->backup};
+    answer_ = cfs::Stored{report.result->backup, report.early};
 }
 
 void StoreHost::tell(Instant now, StoreStep step) {
@@ -113,7 +115,7 @@ std::optional<StoreDisk::Answer> StoreHost::settle(Instant now) {
 }
 
 std::optional<Instant> StoreHost::wake_at() const {
-    return answer_ ? Instant{} : backlog_->wake_at();
+    return answer_ || synced_ ? Instant{} : backlog_->wake_at();
 }
 
 void StoreHost::hold_only_the_disk() {
@@ -127,6 +129,7 @@ void StoreHost::hold_only_the_disk() {
 bool StoreHost::crash(DiskFate fate, const StoreDisk& other, std::uint64_t h) {
     backlog_.reset();
     answer_.reset();
+    synced_.reset();
     disk_.crash(fate, other, h);
     if (fate == DiskFate::kKept) {
         return false;

@@ -40,6 +40,10 @@ class StoreHost {
     // After open().
     [[nodiscard]] cfs::Backlog& backlog() { return *backlog_; }
     void add(Instant now, cfs::Batch batch);
+    // For the replica, if the disk has stored more of the backlog since the last call.
+    [[nodiscard]] std::optional<cfs::Synced> take_synced() {
+        return std::exchange(synced_, std::nullopt);
+    }
     // Performs what the backlog wants. A daemon that stands still does not call it.
     void run(Instant now);
     // What is due on the disk happens. Returns the answer for the replica, once there is one.
@@ -74,6 +78,7 @@ class StoreHost {
     std::vector<std::byte> file_;
     std::optional<cfs::Backlog> backlog_;  // while the daemon runs
     std::optional<StoreDisk::Answer> answer_;
+    std::optional<cfs::Synced> synced_;
     Held held_;
     Held opened_;  // with the reported batches since
     bool run_full_ = false;

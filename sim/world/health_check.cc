@@ -304,6 +304,7 @@ health::ReplicaFacts HealthCheck::replica_of(std::uint32_t node, Instant now) co
             .members = status.members,
             .synced = status.synced,
             .lagging = status.lagging,
+            .slow_disks = status.slow_disks,
             .writes = writers_[node].watch.report(now)};
 }
 

@@ -116,7 +116,8 @@ void Cluster::power_cut(std::uint32_t id, bool keep_last_write) {
         static_cast<void>(node.store->commit(*node.commit));
     }
     stop_daemon(node);
-    node.up = false;
+    node.backlog.clear();
+    node.up = node.disk_behind = false;
     std::vector<NodeId> rest;
     for (const NodeId other : node.ring->nodes) {
         if (other != node.id) {
@@ -363,6 +364,24 @@ void Cluster::finish_commit(Node& node) {
         step(node, StoreFailed{{StoreErrorKind::kNoSpace, "no space"}});
         return;
     }
+    if (node.disk_behind) {
+        node.backlog.push_back(batch);
+        step(node, Stored{.backup = {}, .early = true});
+        return;
+    }
+    step(node, Stored{store(node, batch)});
+}
+
+void Cluster::sync(std::uint32_t id) {
+    Node& node = this->node(id);
+    for (const Batch& batch : std::exchange(node.backlog, {})) {
+        store(node, batch);
+        step(node, Synced{batch.serial});
+    }
+}
+
+// Returns Stored::backup.
+std::string Cluster::store(Node& node, const Batch& batch) {
     auto committed = node.store->commit(batch);
     if (batch.adoption) {
         node.durable.clear();
@@ -371,7 +390,7 @@ void Cluster::finish_commit(Node& node) {
         node.durable[record.position.index] = record;
     }
     node.durable_promise = batch.promise.value_or(node.durable_promise);
-    step(node, Stored{committed->backup});
+    return committed->backup;
 }
 
 // ---- time ---------------------------------------------------------------------------------------

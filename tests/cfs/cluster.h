@@ -67,6 +67,8 @@ class Cluster {
         bool disk_full = false;
         bool no_room_to_adopt = false;  // but for anything smaller
         bool disk_stuck = false;
+        bool disk_behind = false;                 // batches are reported early, until sync()
+        std::vector<Batch> backlog;               // those batches
         std::map<std::uint64_t, Record> durable;  // by index
         Promise durable_promise;
         std::optional<Instant> wake_at;
@@ -85,6 +87,7 @@ class Cluster {
     void kill(std::uint32_t node);   // the daemon; the machine stays
     void power_cut(std::uint32_t node, bool keep_last_write = false);
     void power_on(std::uint32_t node);  // and the daemon
+    void sync(std::uint32_t node);      // its disk stores the backlog
     // The ring falls apart into these; who is in none is alone. `gaps` chooses which of the last
     // messages each part still delivers; with kOnlyOwn, those of its own nodes.
     static constexpr std::uint64_t kOnlyOwn = ~std::uint64_t{0};
@@ -104,7 +107,8 @@ class Cluster {
     // ---- callers --------------------------------------------------------------------------------
     // Makes the file /NAME, which nobody else makes. The ticket.
     std::uint64_t make(std::uint32_t node, const std::string& name);
-    std::uint64_t submit(std::uint32_t node, Change change, std::string subject = {});
+    std::uint64_t submit(std::uint32_t node, Change change, std::string subject = {},
+                         std::uint32_t process = 0);
     // Chooses the side of `kept` in a conflict. The ticket.
     std::uint64_t keep(std::uint32_t node, NodeId kept);
     void input(std::uint32_t node, ReplicaInput input);
@@ -153,6 +157,7 @@ class Cluster {
     void on_answer(const Answer& answer);
     void check_history(Node& node);
     void finish_commit(Node& node);
+    static std::string store(Node& node, const Batch& batch);
     void reload(Node& node);
     void leave(Node& node);
     void stop_daemon(Node& node);

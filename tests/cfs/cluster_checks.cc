@@ -39,10 +39,11 @@ std::uint64_t Cluster::make(std::uint32_t node, const std::string& name) {
     return submit(node, Create{kRootInode, name, true}, "/" + name);
 }
 
-std::uint64_t Cluster::submit(std::uint32_t id, Change change, std::string subject) {
+std::uint64_t Cluster::submit(std::uint32_t id, Change change, std::string subject,
+                              std::uint32_t process) {
     const std::uint64_t ticket = ++tickets_;
     asked_[ticket] = {NodeId{id}, std::move(subject), std::nullopt};
-    step(node(id), Submit{ticket, 1000 + ticket, std::move(change), true, ticket});
+    step(node(id), Submit{ticket, 1000 + ticket, std::move(change), true, ticket, process});
     return ticket;
 }
 

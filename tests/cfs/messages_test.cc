@@ -71,6 +71,7 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
         cfs::Operate{EpochName{6}, {payload}},
         cfs::Operate{EpochName{6}, {payload, {}, payload}},
         Progress{EpochName{6}, 10, 11, 9, 10},
+        Progress{EpochName{6}, 10, 11, 9, 10, 9, cfs::Format::k12},
         cfs::Conflict{cfs::StageName{7}, NodeId{2}},
         cfs::Choose{cfs::StageName{7}, NodeId{2}},
         cfs::Transfer{payload, lineage},
@@ -113,6 +114,14 @@ TEST(Messages, AreRefusedWithTheReason) {
     EXPECT_EQ(refused([](auto& b) { b[36] = std::byte{8}; }), DecodeError::kBadRange);
     EXPECT_EQ(refused([](auto& b) { b[36] = std::byte{11}; }), DecodeError::kBadRange);
     EXPECT_EQ(refused([](auto& b) { b[19] = std::byte{255}; }), DecodeError::kBadRange);
+}
+
+TEST(Messages, WhatIsOnlyInMemoryIsAPartOfWhatIsDurable) {
+    for (const std::uint64_t in_memory : {0U, 10U}) {
+        const auto bytes =
+            encode(Message{Progress{EpochName{6}, 10, 11, 9, 10, in_memory, cfs::Format::k12}});
+        EXPECT_EQ(cfs::decode_message(bytes).error(), DecodeError::kBadRange);
+    }
 }
 
 TEST(Messages, ThePromiseRecordComesBack) {

@@ -2,6 +2,8 @@
 // below the directory $SLOW_DISK while the file $SLOW_DISK_SWITCH exists, until as many
 // milliseconds after its writing as it says. With $SLOW_DISK_READS also the opening of what is only
 // read. Apart from that, each sync takes as many milliseconds as the file $SLOW_DISK_SYNC says.
+// With $SLOW_DISK_FORGETS, SQLite spends that time before it writes, so that a kill loses what has
+// not been synced, as a power cut does.
 #include <algorithm>
 #include <cstdarg>
 #include <cstdio>
@@ -13,6 +15,7 @@
 #include <string>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utility>
 
 namespace {
 
@@ -41,6 +44,15 @@ void delay_sync() {
     for (int waited = 0, ms = 0; waited < (ms = milliseconds_in("SLOW_DISK_SYNC"));
          waited += kStepMs) {
         ::usleep(static_cast<unsigned>(std::min(ms - waited, kStepMs)) * 1000);
+    }
+}
+
+// Since this thread's last sync.
+thread_local bool has_delayed = false;
+
+void delay_once() {
+    if (!std::exchange(has_delayed, true)) {
+        delay_sync();
     }
 }
 
@@ -80,8 +92,17 @@ void hold_up(int fd) {
 
 extern "C" {
 
+ssize_t pwrite64(int fd, const void* data, size_t size, off64_t offset) {
+    static auto* const next = real<ssize_t(int, const void*, size_t, off64_t)>("pwrite64");
+    if (*setting("SLOW_DISK_FORGETS") != '\0') {
+        delay_once();
+    }
+    return next(fd, data, size, offset);
+}
+
 int fsync(int fd) {
-    delay_sync();
+    delay_once();
+    has_delayed = false;
     if (hangs()) {
         hold_up(fd);
     }
@@ -89,7 +110,8 @@ int fsync(int fd) {
 }
 
 int fdatasync(int fd) {
-    delay_sync();
+    delay_once();
+    has_delayed = false;
     if (hangs()) {
         hold_up(fd);
     }

@@ -318,6 +318,7 @@ class FactsReader {
              .members = node_ids(status.members),
              .synced = node_ids(status.synced),
              .lagging = node_ids(status.lagging),
+             .slow_disks = node_ids(status.slow_disks),
              .local = status.local,
              .release = status.release,
              .writes = status.writes,

@@ -38,6 +38,7 @@ void Backlog::keep(Instant since, const Batch& batch) {
     }
     reported_.back().batches.add(batch);
     reported_.back().changes += batch.adoption ? batch.changes.size() : batch.records.size();
+    reported_.back().serial = batch.serial;
     end_ = end_.after(batch);
 }
 
@@ -48,6 +49,7 @@ void Backlog::committed(Instant now, Result result) {
     committing_ = at_limit_ = false;
     paced_until_ = now + kCommitInterval;
     if (result && !reported_.empty()) {
+        synced_ = reported_.front().serial;
         reported_.pop_front();
         return;
     }
@@ -69,6 +71,8 @@ void Backlog::file_written(bool done) {
     has_file_ = true;
     keep(open_->since, *open_->batch);
     open_->result = Store::Committed{};
+    // With a wait of 0, the administrator has asked that memory count as a disk.
+    open_->early = wait_ != totem::Duration{};
 }
 
 std::optional<totem::Instant> Backlog::early_at() const {
@@ -129,7 +133,7 @@ void Backlog::check(const Action& action) {
         invariants_.write_file(write->bytes.size(), write->append, wait_.has_value());
     } else if (const auto* report = std::get_if<Report>(&action)) {
         invariants_.report(*report->batch, report->result.has_value());
-    } else {
+    } else if (std::holds_alternative<RemoveFile>(action)) {
         invariants_.remove_file();
     }
     invariants_.check(reported_.empty() ? nullptr : &reported_.front().follows, end_);
@@ -137,9 +141,12 @@ void Backlog::check(const Action& action) {
 
 std::optional<Backlog::Action> Backlog::decide(Instant now) {
     if (open_ && open_->result) {
-        Report report{std::move(open_->batch), std::move(*open_->result)};
+        Report report{std::move(open_->batch), std::move(*open_->result), open_->early};
         open_.reset();
         return report;
+    }
+    if (synced_ != 0) {
+        return Synced{std::exchange(synced_, 0)};
     }
     if (has_file_ && reported_.empty()) {
         has_file_ = false;

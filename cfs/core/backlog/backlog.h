@@ -1,8 +1,9 @@
-// Backlog: stands between a replica and its store, so that a slow disk stops no write.
+// Backlog: stands between a replica and its store, so that a slow disk does not stop the replica.
 //
 // The replica has one batch open at a time. That batch is reported as stored when the disk has it,
 // or when the oldest batch that the disk lacks has waited long enough. In the second case it first
-// goes into a file in memory, which outlives the daemon, but not the machine.
+// goes into a file in memory, which outlives the daemon, but not the machine. The replica is
+// told which of the two it is, and later that the disk has the batch too.
 //
 // After each input, the host performs what next() returns until that is nothing.
 //
@@ -22,6 +23,7 @@
 #include "cfs/core/backlog/backlog_invariants.h"
 #include "cfs/core/backlog/merged_batch.h"
 #include "cfs/core/backlog/replay.h"
+#include "cfs/core/replica/replica.h"
 #include "totem/core/types.h"
 
 namespace cfs {
@@ -52,8 +54,9 @@ class Backlog {
     struct Report {  // to the replica
         std::shared_ptr<const Batch> batch;
         Result result;
+        bool early = false;  // as in Stored
     };
-    using Action = std::variant<Commit, WriteFile, RemoveFile, Report>;
+    using Action = std::variant<Commit, WriteFile, RemoveFile, Report, Synced>;
 
     Backlog(Instant now, const Replay& replay, bool disk_full,
             std::size_t bytes_max = kBacklogBytesMax);
@@ -84,6 +87,7 @@ class Backlog {
         std::shared_ptr<const Batch> batch;
         Instant since;
         std::optional<Result> result{};  // to be reported
+        bool early = false;
     };
     // What one commit will store.
     struct Reported {
@@ -91,6 +95,7 @@ class Backlog {
         Instant since;
         MergedBatch batches{};
         std::uint64_t changes = 0;
+        std::uint64_t serial = 0;  // of the last batch
     };
 
     [[nodiscard]] std::optional<Action> decide(Instant now);
@@ -104,6 +109,7 @@ class Backlog {
     std::optional<totem::Duration> wait_;
     std::optional<Open> open_;
     std::deque<Reported> reported_;  // all of these are in the file
+    std::uint64_t synced_ = 0;       // the serial to tell the replica of; 0: none
     StoreFingerprint end_;           // after the last reported batch
     // The store is busy with reported_.front(), or with the open batch if there is none. The file
     // is removed before such a batch, since the database would move past its end.

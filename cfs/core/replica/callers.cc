@@ -20,6 +20,8 @@ constexpr std::size_t kTogetherBytes = std::size_t{64} * 1024;
 constexpr std::size_t kOwnMax = 64;
 // What a slow ring carries within ReplicaOptions::repeat.
 constexpr std::size_t kBytesPerRepeat = std::size_t{16} * 1024;
+// For the disks. Proxmox waits 10 s for a lock.
+constexpr std::chrono::seconds kLockWait{5};
 
 Refusal refusal_for(Obstacle obstacle) {
     return obstacle == Obstacle::kDiskFull ? Refusal::kDiskFull : Refusal::kNotWritable;
@@ -56,11 +58,27 @@ std::optional<Unlock> Callers::unlock_for(const Change& change) const {
     return free ? std::optional(Unlock{lock->inode, lock->version}) : std::nullopt;
 }
 
+// What only waits for the disks does not count, since it would crowd out HA.
+bool Callers::is_busy() const {
+    const ReplicaOptions& options = context_->options();
+    std::size_t count = pending_.size();
+    std::size_t bytes = pending_.bytes();
+    const auto over = [&] {
+        return count >= options.wishes_max || bytes > options.buffered_bytes_max;
+    };
+    for (auto each = pending_.all().begin(); over() && each != pending_.all().end(); ++each) {
+        count -= each->awaits_disks ? 1U : 0U;
+        bytes -= each->awaits_disks ? each->operation.size() : 0;
+    }
+    return over();
+}
+
 void Callers::submit(const Submit& input, Obstacle obstacle) {
     const ReplicaOptions& options = context_->options();
-    const bool busy =
-        pending_.size() >= options.wishes_max || pending_.bytes() > options.buffered_bytes_max;
-    if (busy || !lets_callers_wait(obstacle)) {
+    if (!std::exchange(asked_, true)) {
+        ha_.inherit(storage_->state().tree(), input.time, context_->now());
+    }
+    if (is_busy() || !lets_callers_wait(obstacle)) {
         PendingOperation refused;
         refused.ticket = input.ticket;
         answer(refused, lets_callers_wait(obstacle) ? Refusal::kBusy : refusal_for(obstacle));
@@ -70,6 +88,8 @@ void Callers::submit(const Submit& input, Obstacle obstacle) {
     PendingOperation pending = make(unlock ? Change{*unlock} : input.change, input.time);
     pending.ticket = input.ticket;
     pending.caller = input.caller;
+    pending.process = input.process;
+    pending.temporary = input.temporary;
     if (options.local) {
         apply_local(pending);
     }
@@ -143,6 +163,10 @@ void Callers::delivered(const OperationId& id, std::uint64_t turn) {
 
 void Callers::applied(const Turns::Turn& turn, const Applied& applied) {
     PendingOperation* const pending = find(turn.id);
+    if (applied.turn == Applied::Turn::kFirst) {
+        ha_.note(storage_->state().history().records().back(),
+                 pending != nullptr ? pending->process : 0, context_->now());
+    }
     if (pending != nullptr && pending->turn == turn.number) {
         pending->outcome = applied.outcome;
         pending->forgotten = applied.turn == Applied::Turn::kForgotten;
@@ -184,6 +208,7 @@ void Callers::adopted(std::uint64_t turn) {
             case History::Known::kRepeated:
                 pending.outcome = history.record(pending.id).outcome;
                 pending.earlier = history.record(pending.id).position.epoch != (*epoch_)->number();
+                ha_.note(history.record(pending.id), pending.process, context_->now());
                 break;
             case History::Known::kForgotten:
                 pending.outcome = Outcome{Errno::kStale, {}, storage_->state().tree().version()};
@@ -225,7 +250,8 @@ std::vector<PendingOperation*> Callers::due_to_send() {
     std::size_t due_bytes = 0;
     for (PendingOperation& pending : pending_.all()) {
         if (pending.turn != 0) {
-            underway += pending.earlier ? 0 : 1;  // that one may wait for what is sent now
+            // An earlier one may wait for what is sent now, and HA must not wait for the disks.
+            underway += pending.earlier || pending.awaits_disks ? 0 : 1;
             continue;
         }
         flying += 1;
@@ -320,18 +346,62 @@ bool Callers::is_durable(const PendingOperation& pending) const {
     return sure && epoch.turns().settled(pending.turn);
 }
 
+const Record* Callers::record_of(const PendingOperation& pending) const {
+    const History& history = storage_->state().history();
+    const bool known = history.known(pending.id) == History::Known::kRepeated;
+    return known ? &history.record(pending.id) : nullptr;
+}
+
+// A refusal promises nothing. A release or a renewal that is lost makes a lock expire, as a crash
+// does.
+Callers::Due Callers::due_by_disks(const PendingOperation& pending) const {
+    if (context_->options().local || !pending.ticket || pending.forgotten || pending.temporary ||
+        pending.outcome->error != Errno::kOk) {
+        return Due::kResult;
+    }
+    const Epoch& epoch = **epoch_;
+    if (epoch.turns().on_disks() >= std::max(pending.turn, pending.earlier ? epoch.renewed() : 0)) {
+        return Due::kResult;
+    }
+    const Record* const record = record_of(pending);
+    if (record == nullptr) {
+        return Due::kWait;  // the history has forgotten it since
+    }
+    const Instant now = context_->now();
+    const bool takes_lock = has_kind<MakeDirectory>(*record) && names_a_lock(record->subject);
+    if (ha_.includes(*record, pending.process, now) || !(takes_lock || is_write(*record))) {
+        return Due::kResult;
+    }
+    const auto way = ha_.gives_way_at(*record, pending.since, epoch.turns(), now);
+    const bool waits = !way || context_->before(*way);
+    if (takes_lock) {
+        // It is granted in the end, since after ETIMEDOUT nobody would release it.
+        const Instant end = std::min(pending.since, disks_->behind_since()) + kLockWait;
+        return waits && context_->before(end) ? Due::kWait : Due::kResult;
+    }
+    return waits ? Due::kWait : Due::kTimeout;
+}
+
 void Callers::answer_durable() {
     const Instant now = context_->now();
-    pending_.take_if([&](const PendingOperation& pending) { return is_durable(pending); },
-                     [&](const PendingOperation& pending) {
-                         if (pending.ticket) {
-                             gathering_.answered(now, now - pending.out.value_or(now));
-                         }
-                         acknowledged_ = std::max(acknowledged_, pending.turn);
-                         acknowledged_earlier_ = acknowledged_earlier_ || pending.earlier;
-                         answer(pending, pending.forgotten ? Refusal::kUncertain : Refusal::kNone,
-                                *pending.outcome);
-                     });
+    const auto is_due = [&](PendingOperation& pending) {
+        const bool durable = is_durable(pending);
+        const Due due = durable ? due_by_disks(pending) : Due::kWait;
+        pending.awaits_disks = durable && due != Due::kResult;
+        return due != Due::kWait;
+    };
+    pending_.take_if(is_due, [&](const PendingOperation& pending) {
+        if (pending.awaits_disks) {
+            answer(pending, Refusal::kUncertain);
+            return;
+        }
+        if (pending.ticket) {
+            gathering_.answered(now, now - pending.out.value_or(now));
+        }
+        acknowledged_ = std::max(acknowledged_, pending.turn);
+        acknowledged_earlier_ = acknowledged_earlier_ || pending.earlier;
+        answer(pending, pending.forgotten ? Refusal::kUncertain : Refusal::kNone, *pending.outcome);
+    });
 }
 
 void Callers::fail_overdue(Obstacle obstacle) {
@@ -364,7 +434,7 @@ void Callers::fail_all(Obstacle obstacle) {
 
 bool Callers::awaits_results() const {
     return std::ranges::any_of(pending_.all(), [](const PendingOperation& pending) {
-        return pending.ticket && pending.out;
+        return pending.ticket && pending.out && !pending.awaits_disks;
     });
 }
 

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "cfs/core/replica/disk_watch.h"
+#include "cfs/core/replica/ha_needs.h"
 #include "cfs/core/replica/pending_operations.h"
 #include "cfs/core/replica/replica_gathering.h"
 #include "cfs/core/replica/storage.h"
@@ -14,12 +16,14 @@ namespace cfs::replication {
 class Callers {
   public:
     Callers(Context& context, Storage& storage, const Publisher& publisher, CurrentEpoch& epoch,
-            const WriteHold& hold)
+            const WriteHold& hold, const DiskWatch& disks)
         : context_(&context),
           storage_(&storage),
           publisher_(&publisher),
           epoch_(&epoch),
-          hold_(&hold) {}
+          hold_(&hold),
+          disks_(&disks),
+          ha_(context.self()) {}
 
     void submit(const Submit& input, Obstacle obstacle);
     // An operation of the replica itself. No caller waits for it, so it may be dropped.
@@ -58,7 +62,11 @@ class Callers {
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
 
   private:
+    // What becomes of a durable operation.
+    enum class Due : std::uint8_t { kResult, kWait, kTimeout };
+
     [[nodiscard]] bool lets_callers_wait(Obstacle obstacle) const;
+    [[nodiscard]] bool is_busy() const;
     [[nodiscard]] PendingOperation make(const Change& change, std::uint64_t time);
     [[nodiscard]] PendingOperation* find(const OperationId& id);
     [[nodiscard]] std::optional<Unlock> unlock_for(const Change& change) const;
@@ -67,6 +75,8 @@ class Callers {
     [[nodiscard]] Instant send_time(const PendingOperation& pending, std::size_t bytes) const;
     [[nodiscard]] std::vector<PendingOperation*> due_to_send();
     [[nodiscard]] bool is_durable(const PendingOperation& pending) const;
+    [[nodiscard]] const Record* record_of(const PendingOperation& pending) const;
+    [[nodiscard]] Due due_by_disks(const PendingOperation& pending) const;
     void answer(const PendingOperation& pending, Refusal refusal, Outcome outcome = {});
 
     Context* context_;
@@ -74,11 +84,14 @@ class Callers {
     const Publisher* publisher_;
     CurrentEpoch* epoch_;
     const WriteHold* hold_;
+    const DiskWatch* disks_;
+    HaNeeds ha_;
     PendingOperations pending_;
     Gathering gathering_;
     std::uint64_t number_ = 0;          // of the last operation
     std::uint64_t last_delivered_ = 0;  // the number of an operation of this node
     Instant last_delivered_at_;
+    bool asked_ = false;  // by any caller, ever
     bool parts_discarded_ = false;
     std::uint64_t lost_version_ = 0;  // until the tree has passed it
     std::uint64_t raise_ = 0;         // the number of this epoch's RaiseVersion; 0: none

@@ -35,6 +35,7 @@ class Group {
 
     [[nodiscard]] bool joined() const { return nodes_.contains(context_->self()); }
     [[nodiscard]] ViewName view_name() const noexcept { return view_name_; }
+    [[nodiscard]] std::uint64_t ring_number() const noexcept { return ring_ ? ring_->seq : 0; }
     [[nodiscard]] Instant view_since() const noexcept { return view_since_; }
     // The members that take part: those with exactly one process in the group.
     [[nodiscard]] const std::set<NodeId>& nodes() const noexcept { return nodes_; }

@@ -142,6 +142,9 @@ void write(FieldWriter& out, const Progress& value) {
     out.u64(value.chain);
     out.u64(value.durable);
     out.u64(value.shown);
+    if (value.format == Format::k12) {
+        out.u64(value.in_memory);
+    }
 }
 void read(FieldReader& in, Progress& value) {
     value.epoch = read_name<EpochName>(in);
@@ -149,6 +152,11 @@ void read(FieldReader& in, Progress& value) {
     value.chain = in.u64();
     value.durable = in.u64();
     value.shown = in.u64();
+    if (value.format == Format::k12) {
+        value.in_memory = in.u64();
+        in.require(value.in_memory != 0 && value.in_memory <= value.durable,
+                   DecodeError::kBadRange);
+    }
     in.require(value.durable <= value.shown && value.shown <= value.received,
                DecodeError::kBadRange);
 }
@@ -196,7 +204,7 @@ void write_body(FieldWriter& out, const Message& message) {
 // Kinds on the wire are the places in this table, counted from 1: new ones are added at its end.
 // Each is a place in Message, and a format.
 using Kind = std::pair<std::size_t, Format>;
-constexpr std::array<Kind, 12> kKinds{{{0, Format::k7},
+constexpr std::array<Kind, 13> kKinds{{{0, Format::k7},
                                        {1, Format::k7},
                                        {2, Format::k7},
                                        {3, Format::k7},
@@ -207,7 +215,8 @@ constexpr std::array<Kind, 12> kKinds{{{0, Format::k7},
                                        {0, Format::k8},
                                        {1, Format::k8},
                                        {6, Format::k8},
-                                       {0, Format::k10}}};
+                                       {0, Format::k10},
+                                       {4, Format::k12}}};
 
 std::uint8_t kind_of(const Message& message) {
     const auto format = [](const auto& value) {

@@ -89,10 +89,13 @@ struct Operate {
 
 struct Progress {
     EpochName epoch{};
-    std::uint64_t received = 0;  // turns
-    std::uint64_t chain = 0;     // over the operation ids of these
-    std::uint64_t durable = 0;   // turns
-    std::uint64_t shown = 0;     // turns that its readers see
+    std::uint64_t received = 0;   // turns
+    std::uint64_t chain = 0;      // over the operation ids of these
+    std::uint64_t durable = 0;    // turns
+    std::uint64_t shown = 0;      // turns that its readers see
+    std::uint64_t in_memory = 0;  // the last so many of `durable` are only in its backlog
+    Format format = Format::k7;   // k12 exactly if there are any
+    [[nodiscard]] std::uint64_t on_disk() const noexcept { return durable - in_memory; }
     friend bool operator==(const Progress&, const Progress&) = default;
 };
 

@@ -20,8 +20,8 @@ enum class RunName : std::uint64_t {};         // see service.h; 0: none
 // Format 9 is only announced, and has the messages of format 8. It says that the replica knows the
 // operation Put, and that its ring daemon vouches for deliveries. Format 10 adds Claims::Details to
 // the Hello. Format 11 is only announced too, and says that the replica weighs local mode against
-// the cluster's service and tree version.
-enum class Format : std::uint8_t { k7 = 7, k8 = 8, k9 = 9, k10 = 10, k11 = 11 };
+// the cluster's service and tree version. Format 12 adds Progress::in_memory.
+enum class Format : std::uint8_t { k7 = 7, k8 = 8, k9 = 9, k10 = 10, k11 = 11, k12 = 12 };
 
 // A position and the digest of the state there.
 struct Point {

@@ -23,6 +23,7 @@ void PendingOperations::begin_epoch() {
         pending.outcome.reset();
         pending.forgotten = false;
         pending.earlier = false;
+        pending.awaits_disks = false;
     }
 }
 

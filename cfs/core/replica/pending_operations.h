@@ -33,6 +33,9 @@ struct PendingOperation {
     std::uint64_t caller = 0;           // as in Submit
     bool abandoned = false;             // its caller has ended
     std::vector<std::byte> stand_in;    // of a Put: sent while a member cannot read that
+    std::uint32_t process = 0;          // as in Submit
+    bool temporary = false;             // likewise
+    bool awaits_disks = false;          // in this epoch, it is durable only if backlogs count
 };
 
 class PendingOperations {

@@ -4,6 +4,14 @@
 
 namespace cfs::replication {
 
+namespace {
+
+constexpr std::uint64_t kEpochsPerRingNumber = 1000;
+// Above all that totemd accepts. It leaves room for further epochs, whatever corosync reports.
+constexpr std::uint64_t kRingNumberMax = std::uint64_t{1} << 48U;
+
+}  // namespace
+
 // A node that has just come may have written under an override. Its cfsd is usually a moment later
 // than its ring daemon, and the half with the tie-break node would go on with older files.
 std::vector<NodeId> Proposer::awaited_by_half() const {
@@ -141,6 +149,12 @@ void Proposer::propose(const std::vector<NodeId>& silent) {
     std::uint64_t highest = std::max(storage_->promised(), exchange_->facts().promised);
     for (const auto& [node, hello] : exchange_->facts().heard) {
         highest = std::max(highest, hello.promised);
+    }
+    // A promise can be lost with a backlog, but ring numbers have an upper bound on disk. So no
+    // number of an earlier ring is used again, and no absent node seems as recent as this epoch.
+    if (group_->follows_quorum()) {
+        highest = std::max(highest,
+                           std::min(group_->ring_number(), kRingNumberMax) * kEpochsPerRingNumber);
     }
     Propose proposal = election.proposal(storage_->report(), silent, highest + 1);
     proposal.stage = exchange_->name();

@@ -98,7 +98,9 @@ struct Submit {
     Change change{};
     // A removal of another node's lock succeeds if that has expired, or in local mode.
     bool breaks_lock = false;
-    std::uint64_t caller = 0;  // for CallerGone; 0: it cannot end
+    std::uint64_t caller = 0;   // for CallerGone; 0: it cannot end
+    std::uint32_t process = 0;  // that asks; 0: not known
+    bool temporary = false;     // it stores a deferred file, whose rename will wait for the disks
 };
 // The caller has been killed. Its operations are not sent any more, neither first nor again.
 struct CallerGone {
@@ -118,6 +120,11 @@ struct Keep {
 };
 struct Stored {
     std::string backup;  // of Store::Committed
+    bool early = false;  // it is only in the backlog. Otherwise the disk has all earlier ones too
+};
+// The disk has the batches up to this Batch::serial. It may overtake their Stored.
+struct Synced {
+    std::uint64_t serial = 0;
 };
 struct StoreFailed {
     StoreError error;
@@ -128,7 +135,7 @@ struct Tick {};  // the deadline has passed
 
 using ReplicaInput = std::variant<Loaded, View, ViewLost, Delivered, AllDelivered, QuorumIs,
                                   VotingIs, ForeignAre, Submit, CallerGone, Keep, Stored,
-                                  StoreFailed, Stop, Tick, MessagesMissed, DeviceIs>;
+                                  StoreFailed, Stop, Tick, MessagesMissed, DeviceIs, Synced>;
 
 // ---- effects ------------------------------------------------------------------------------------
 
@@ -253,6 +260,10 @@ struct Status {
     // No member runs 0.4.0 or older. It keeps its value while a new member's format is not known.
     bool current_format = false;
     bool all_read_put = false;  // otherwise a Put is answered with kPutNotApplied
+    // The members whose disks have held up the acknowledgement of writes just now, ascending.
+    std::vector<NodeId> slow_disks;
+    // In the open epoch, a member cannot tell its backlog from its disk, so all backlogs count.
+    bool backlogs_count = false;
 
     // Whether the mount shows the write bits as before: quorum is not known to be lost.
     [[nodiscard]] bool keeps_modes() const noexcept {
@@ -331,7 +342,7 @@ struct ReplicaOptions {
     std::size_t wishes_max = 1024;  // waiting or under way
     std::size_t buffered_bytes_max = std::size_t{64} << 20U;
     bool announces_format = true;         // false: it acts as 0.4.0 does, for tests of mixed groups
-    Format highest_format = Format::k11;  // likewise: with k10 it acts as 0.11.0 does
+    Format highest_format = Format::k12;  // likewise: with k10 it acts as 0.11.0 does
     // A replica cannot parse corosync.conf. A host whose tree has one sets this (config_file.h).
     std::uint64_t (*config_version_in)(const TreeView&) = [](const TreeView&) {
         return std::uint64_t{0};

@@ -109,8 +109,10 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
     // Only a member that has come further can complete a sufficient set.
     const bool received_more = progress.received > std::max(standing.received, ordered_);
     const bool stored_more = progress.durable > std::max(standing.durable, durable_);
+    const bool synced_more = progress.on_disk() > std::max(standing.on_disk, on_disks_);
     standing.received = std::max(standing.received, progress.received);
     standing.durable = std::max(standing.durable, progress.durable);
+    standing.on_disk = std::max(standing.on_disk, progress.on_disk());
     standing.shown = std::max(standing.shown, progress.shown);
     const auto sufficient_beyond = [this](std::uint64_t Standing::*what, std::uint64_t number) {
         std::vector<NodeId> nodes;
@@ -128,6 +130,21 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
     if (stored_more && sufficient_beyond(&Standing::durable, durable_)) {
         durable_ = std::max(durable_, sufficient_at(&Standing::durable));
     }
+    if (synced_more) {
+        const bool no_backlog = std::ranges::all_of(
+            members_, [](const auto& each) { return each.second.on_disk == each.second.durable; });
+        on_disks_ = no_backlog ? durable_ : sufficient_at(&Standing::on_disk);
+    }
+}
+
+std::vector<NodeId> Turns::showing_unsynced(std::uint64_t number) const {
+    std::vector<NodeId> nodes;
+    for (const auto& [node, standing] : members_) {
+        if (standing.shown >= number && standing.on_disk < number) {
+            nodes.push_back(node);
+        }
+    }
+    return nodes;
 }
 
 void Turns::count_as_sent(NodeId node, std::uint64_t before) {
@@ -255,6 +272,7 @@ std::optional<std::string_view> Turns::broken_invariant() const {
     return totem::first_broken({
         {ordered_ <= received_, "ordered more than was received"},
         {durable_ <= ordered_, "an operation is durable that is not ordered"},
+        {on_disks_ <= durable_, "an operation is on the disks that is not durable"},
         {held_.empty() ? held_bytes_ == 0 : held_.back().number == received_,
          "the buffer does not end with the last operation"},
     });

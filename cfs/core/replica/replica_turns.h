@@ -24,7 +24,7 @@
 
 namespace cfs {
 
-// durable() <= ordered() <= received(), and each of them only grows.
+// on_disks() <= durable() <= ordered() <= received(), and each of them only grows.
 class Turns {
   public:
     struct Turn {
@@ -68,8 +68,12 @@ class Turns {
     void count_as_sent(NodeId node, std::uint64_t before);
     // Up to here a sufficient set has received what this member has received.
     [[nodiscard]] std::uint64_t ordered() const noexcept { return ordered_; }
-    // Up to here a sufficient set has it on stable storage.
+    // Up to here a sufficient set has it on its disks or in its backlogs.
     [[nodiscard]] std::uint64_t durable() const noexcept { return durable_; }
+    // Up to here a sufficient set has it on its disks.
+    [[nodiscard]] std::uint64_t on_disks() const noexcept { return on_disks_; }
+    // The members that show this turn, and whose disks lack it. Ascending.
+    [[nodiscard]] std::vector<NodeId> showing_unsynced(std::uint64_t number) const;
 
     // Brings who is lagging up to date. `changes` gets who began or ended to lag.
     struct LagChange {
@@ -97,6 +101,7 @@ class Turns {
     struct Standing {
         std::uint64_t received = 0;  // with this member's chain
         std::uint64_t durable = 0;
+        std::uint64_t on_disk = 0;
         std::uint64_t shown = 0;
         bool lagging = false;
         bool reported = false;
@@ -121,6 +126,7 @@ class Turns {
     std::uint64_t chain_ = 0;
     std::uint64_t ordered_ = 0;
     std::uint64_t durable_ = 0;
+    std::uint64_t on_disks_ = 0;
     std::uint64_t marked_ = 0;
     std::deque<Mark> marks_;  // ascending
 };

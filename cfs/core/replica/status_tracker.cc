@@ -264,6 +264,8 @@ void StatusTracker::update(Obstacle obstacle, std::optional<Instant> until) {
         next.epoch_votes = epoch->proposal().voting.total();
         next.synced = epoch->turns().synced();
         next.lagging = epoch->turns().lagging();
+        next.slow_disks = from_.disks->slow();
+        next.backlogs_count = from_.exchange->formats().backlogs_count();
         next.absent = missing_voters(from_.group->voting(),
                                      [&](NodeId node) { return epoch->turns().synced(node); });
     }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cfs/core/replica/catch_up.h"
+#include "cfs/core/replica/disk_watch.h"
 #include "cfs/core/replica/exchange.h"
 #include "cfs/core/replica/proposer.h"
 #include "cfs/core/replica/write_hold.h"
@@ -22,6 +23,7 @@ class StatusTracker {
         const CurrentEpoch* epoch;
         const AutomaticOverride* automatic;
         const WriteHold* hold;
+        const DiskWatch* disks;
     };
     StatusTracker(Context& context, Sources sources) : context_(&context), from_(sources) {}
 

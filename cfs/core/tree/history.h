@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "cfs/core/tree/digest.h"
+#include "cfs/core/tree/operation.h"
 #include "cfs/core/tree/tree.h"
 #include "cfs/core/tree/types.h"
 
@@ -42,6 +43,12 @@ struct Record {
     std::string subject;  // for people: the path that it was about, "a -> b" of a rename
     friend bool operator==(const Record&, const Record&) = default;
 };
+
+// Whether the record is of one of these kinds of change.
+template <typename... Kinds>
+[[nodiscard]] bool has_kind(const Record& record) {
+    return ((record.kind == Change{Kinds{}}.index() + 1) || ...);
+}
 
 // Forgotten operations of one life: no number up to `number` is applied any more.
 struct Floor {

@@ -37,6 +37,7 @@ struct Batch {
     bool adoption = false;
     std::optional<Promise> promise;
     std::optional<Aside> aside;
+    std::uint64_t serial = 0;  // not stored: the replica counts its batches from 1
 
     [[nodiscard]] bool empty() const noexcept {
         return records.empty() && changes.empty() && parts.empty() && !limits && !floors &&

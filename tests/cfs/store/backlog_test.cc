@@ -29,6 +29,9 @@ struct BacklogTest : ::testing::Test {
     totem::Instant now{std::chrono::hours(1)};
     std::shared_ptr<const Batch> committing;
     std::optional<Backlog::Result> report;
+    bool early = false;  // that report
+    std::uint64_t serial = 0;
+    std::uint64_t synced = 0;
     bool file_has_room = true;
 
     void SetUp() override { start(); }
@@ -51,6 +54,9 @@ struct BacklogTest : ::testing::Test {
                 backlog->file_written(file_has_room && file.write(*write));
             } else if (const auto* done = std::get_if<Backlog::Report>(&*action)) {
                 report = done->result;
+                early = done->early;
+            } else if (const auto* reached = std::get_if<Synced>(&*action)) {
+                synced = reached->serial;
             } else {
                 file.remove();
             }
@@ -59,6 +65,7 @@ struct BacklogTest : ::testing::Test {
     }
     void add(Batch batch) {
         report.reset();
+        batch.serial = ++serial;
         backlog->add(now, std::move(batch));
         pass({});
     }
@@ -123,6 +130,23 @@ TEST_F(BacklogTest, ADiskThatIsBehindIsNotWaitedForAndTakesAllInOneCommit) {
     sync();
     sync();
     EXPECT_TRUE(disk_has_all());
+}
+
+TEST_F(BacklogTest, TheReplicaLearnsWhatIsOnlyInMemoryAndWhenTheDiskHasIt) {
+    stall();
+    put("a");
+    put("b");
+    EXPECT_TRUE(early && synced == 0);
+    sync();
+    EXPECT_EQ(synced, 1U);
+    sync();
+    EXPECT_EQ(synced, 3U);
+    put("c");
+    sync();
+    EXPECT_TRUE(reported() && !early);
+    backlog->set_wait(totem::Duration{});
+    put("d");
+    EXPECT_TRUE(reported() && !early && !disk_has_all());
 }
 
 TEST_F(BacklogTest, WithoutAWaitABatchFollowsTheBacklogOntoTheDisk) {

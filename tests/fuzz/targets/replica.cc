@@ -119,6 +119,7 @@ Buffers messages() {
             encode(Promised{epoch}),
             encode(Operate{epoch, {payload}}),
             encode(Progress{epoch, 10, 11, 9, 10}),
+            encode(Progress{epoch, 10, 11, 9, 10, 3, cfs::Format::k12}),
             encode(Conflict{StageName{1}, NodeId{2}}),
             encode(Choose{StageName{1}, NodeId{2}}),
             encode(Transfer{payload, lineage}),

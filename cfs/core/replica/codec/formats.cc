@@ -1,6 +1,7 @@
 #include "cfs/core/replica/codec/formats.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace cfs::replication {
@@ -13,6 +14,7 @@ void Formats::enter(const View& view) {
         Known& known = members_[each.node] = {each.pid};
         if (old != before.end() && old->second.pid == each.pid) {
             known.highest = old->second.highest;
+            known.reads = old->second.reads;
         }
     }
 }
@@ -41,8 +43,22 @@ bool Formats::all_may_know(Format format) const {
            });
 }
 
+bool Formats::backlogs_count() const {
+    const ReplicaOptions& options = context_->options();
+    return !options.announces_format || options.highest_format < Format::k12 ||
+           std::ranges::any_of(members_, [](const auto& each) {
+               const Known& known = each.second;
+               return known.highest && std::max(*known.highest, known.reads) < Format::k12;
+           });
+}
+
 void Formats::send(Hello hello) {
     if (context_->options().announces_format) {
+        const Format reads = context_->options().highest_format;
+        if (own_ < reads && reads >= Format::k12) {
+            const std::array format{static_cast<std::byte>(reads)};
+            context_->send(Operate{kReadsEnvelope, {format}});
+        }
         hello.format = all_know(Format::k10) ? Format::k10 : Format::k8;
         hello.announced = static_cast<std::uint8_t>(own_);
         if (all_known() && lowest() == Format::k8) {
@@ -61,6 +77,11 @@ void Formats::send(Hello hello) {
 
 // A later release may add Hellos in its own format behind those in formats 8 and 10.
 void Formats::unwrap(NodeId sender, const Operate& envelope) {
+    if (envelope.epoch == kReadsEnvelope) {
+        const Bytes format = envelope.operations.front();
+        members_.at(sender).reads = format.empty() ? Format::k7 : static_cast<Format>(format[0]);
+        return;
+    }
     const bool extended = envelope.operations.size() > 1;
     const auto message = decode_message(envelope.operations[extended ? 1 : 0]);
     const Hello* const hello = message ? std::get_if<Hello>(&*message) : nullptr;

@@ -13,12 +13,6 @@ namespace cfs {
 
 namespace {
 
-// Whether the record is of one of these kinds of change.
-template <typename... Kinds>
-bool has_kind(const Record& record) {
-    return ((record.kind == Change{Kinds{}}.index() + 1) || ...);
-}
-
 template <typename Item>
 void append_bounded(std::vector<Item>& items, Item item, std::size_t most) {
     if (items.size() >= most) {
