@@ -64,6 +64,7 @@ quorate_shell(sim_checkers
     checkers/recovery.cc checkers/sound_majorities.cc
     checkers/components.cc checkers/configurations.cc checkers/expected_votes.cc checkers/failover.cc
     checkers/file_content.cc checkers/file_history.cc checkers/file_liveness.cc
+    checkers/safe_writes.cc
     checkers/file_model.cc checkers/file_sides.cc checkers/groups.cc checkers/message_order.cc
     checkers/file_replies.cc checkers/path_use.cc checkers/service.cc checkers/unsaved_changes.cc
     checkers/path_health.cc checkers/property_names.cc checkers/quorum.cc checkers/quorum_coverage.cc

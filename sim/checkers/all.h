@@ -32,6 +32,7 @@
 #include "sim/checkers/quorum.h"
 #include "sim/checkers/quorum_coverage.h"
 #include "sim/checkers/safe_delivery.h"
+#include "sim/checkers/safe_writes.h"
 #include "sim/checkers/seal.h"
 #include "sim/checkers/shared_quorum.h"
 #include "sim/checkers/silence.h"
@@ -55,6 +56,7 @@ inline void add_safety_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<Quorum>(options);
     recorder.add_checker<Groups>();
     recorder.add_checker<FileHistory>(recorder.files());
+    recorder.add_checker<SafeWrites>(recorder.files(), options.nodes, options.files.disk_wait);
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
     recorder.add_checker<FileSides>(recorder.files(), options.nodes, options.files.follows_quorum);
 }
@@ -118,6 +120,7 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
         recorder.add_checker<StatusValues>(options.nodes);
     }
     recorder.add_checker<FileHistory>(recorder.files());
+    recorder.add_checker<SafeWrites>(recorder.files(), options.nodes, options.files.disk_wait);
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
     recorder.add_checker<FileContent>(recorder.files(), options.files.older);
     recorder.add_checker<FileConflicts>(recorder.files(), options.nodes,

@@ -61,7 +61,9 @@ void FileHistory::on(const FileAnswered& event) {
         return;
     }
     const char* const excuse = ledger_->step(*ref).committed ? nullptr : "an override";
-    applies("S3", ledger_->trusted() ? excuse : lost_majority(*ledger_));
+    if (ledger_->trusted() || !ledger_->disks_trusted()) {  // else SafeWrites counts it
+        applies("S3", ledger_->trusted() ? excuse : lost_majority(*ledger_));
+    }
     if (!ledger_->related(*ref, ledger_->acknowledged())) {
         check_loss(event.where, *ref, event.epoch < ledger_->acknowledged_epoch());
     }

@@ -399,6 +399,13 @@ void CfsProgram::look_around(const Where& where, std::uint32_t caller) {
 }
 
 void CfsProgram::let_callers_act(const Where& where) {
+    const auto ask = [&](const auto& act, std::uint32_t process = 0) {
+        recorder_->publish(FileAsked{where, act.ticket, act.wish, process != 0});
+        inputs_.emplace_back(cfs::Submit{.ticket = act.ticket,
+                                         .time = act.ticket,
+                                         .change = act.wish->change,
+                                         .process = process});
+    };
     if (const auto kept = chooser_.choose(where.at, member_->replica().status())) {
         recorder_->publish(FileSideChosen{where, totem::raw(*kept) - 1,
                                           member_->replica().status().sides.empty()});
@@ -406,36 +413,31 @@ void CfsProgram::let_callers_act(const Where& where) {
     }
     if (const auto write =
             config_ ? config_->act(where.at, *readers_tree_, shown_) : std::nullopt) {
-        recorder_->publish(FileAsked{where, write->ticket, write->wish});
-        inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
+        ask(*write);
     }
     const bool defers = defers_files(where.at);
     while (const auto write = writer_.act(where.at, *readers_tree_, shown_, defers)) {
-        recorder_->publish(FileAsked{where, write->ticket, write->wish});
-        inputs_.emplace_back(cfs::Submit{write->ticket, write->ticket, write->wish->change});
+        ask(*write);
     }
     if (const auto act = callers_.stopped()
                              ? std::nullopt
                              : proxmox_.act(where.at, *readers_tree_, shown_, defers)) {
-        recorder_->publish(FileAsked{where, act->ticket, act->wish});
-        inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
+        ask(*act);
     }
+    std::uint32_t process = 0;
     for (HaService* service : ha_.services()) {
+        ++process;
         if (service->act(where.at, clock_.local(where.at) < writable_until_, accepting_)) {
-            const auto act = service->request(*readers_tree_, shown_, defers);
-            recorder_->publish(FileAsked{where, act.ticket, act.wish});
-            inputs_.emplace_back(cfs::Submit{act.ticket, act.ticket, act.wish->change});
+            ask(service->request(*readers_tree_, shown_, defers), process);
         }
     }
     while (const auto act = churner_.act()) {
-        recorder_->publish(FileAsked{where, act->ticket, act->wish});
-        inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
+        ask(*act);
     }
     while (const auto act = callers_.act(where.at, *readers_tree_, shown_)) {
         look_around(where, act->caller);
         if (act->wish) {
-            recorder_->publish(FileAsked{where, act->ticket, act->wish});
-            inputs_.emplace_back(cfs::Submit{act->ticket, act->ticket, act->wish->change});
+            ask(*act);
             return;  // its views live until the next one acts
         }
     }
@@ -474,6 +476,9 @@ std::optional<Instant> CfsProgram::settle(Instant now) {
                 FileStored{where, store_.held().place, store_.held().promise, vote_changes_});
             inputs_.emplace_back(std::get<cfs::Stored>(*answer));
         }
+    }
+    if (const auto synced = store_.take_synced()) {
+        inputs_.emplace_back(*synced);
     }
     return disk().due();
 }

@@ -63,7 +63,8 @@ struct FilesFailed {
 struct FileAsked {
     Where where;
     std::uint64_t ticket = 0;
-    WishRef what;  // null: nobody knows
+    WishRef what;        // null: nobody knows
+    bool by_ha = false;  // one of HA's two services asks
 };
 struct FileAnswered {
     Where where;

@@ -50,6 +50,50 @@ TEST(FileCheckers, JudgeByTheNodeListAgainAfterAnOverride) {
     EXPECT_EQ(h.property(), "S18");
 }
 
+// Nodes 1 and 2 lose a write of HA with their backlogs, and meet without node 3.
+void lose_backlogs(FileTale& h) {
+    h.stall(0);
+    h.stall(1);
+    static_cast<void>(h.write(0, 0b111, true));
+    h.lose_backlog(0);
+    h.lose_backlog(1);
+    cfs::Status status;
+    status.obstacle = cfs::Obstacle::kExchange;
+    status.members = {id_of(0), id_of(1)};
+    h.publish(FileStatus{FileTale::at(0), &status});
+    h.open(2, 0b011);
+}
+
+TEST(FileCheckers, ALostBacklogExcusesNoOrdinaryWrite) {
+    for (const bool by_ha : {true, false}) {
+        FileTale h;
+        h.form_files();
+        lose_backlogs(h);
+        static_cast<void>(h.write(0, 0b011, by_ha));
+        ASSERT_EQ(h.property(), "");
+        h.adopt(0, h.place(2));
+        h.adopt(1, h.place(2));
+        h.settle();
+        EXPECT_EQ(h.property(), by_ha ? "" : "S3");
+    }
+}
+
+TEST(FileCheckers, BacklogsCountAsDisksOnlyForHaOrWithoutADiskWait) {
+    const auto verdict = [](bool by_ha, std::optional<Duration> disk_wait) {
+        Options options;
+        options.files.disk_wait = disk_wait;
+        FileTale h(options);
+        h.form_files();
+        h.stall(1);
+        h.stall(2);
+        static_cast<void>(h.write(0, 0b111, by_ha));
+        return h.property();
+    };
+    EXPECT_EQ(verdict(true, {}), "");
+    EXPECT_EQ(verdict(false, Duration{}), "");
+    EXPECT_EQ(verdict(false, {}), "S18");
+}
+
 TEST_P(PlantedFileBug, IsCaught) {
     FileTale h;
     h.form_files();

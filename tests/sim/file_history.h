@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/trace/store_record.h"
 #include "tests/sim/history.h"
 
 namespace sim {
@@ -33,9 +34,21 @@ class FileTale : public History {
         publish(FilesFailed{at(node), fate, stored_[node], promise_[node]});
         applied_[node] = stored_[node];
     }
-    std::uint64_t ask(std::uint32_t node, WishRef what = nullptr) {
+    // From now on, what it stores is only in its backlog.
+    void stall(std::uint32_t node) {
+        synced_[node] = stored_[node];
+        tell_checkers(StoreStep{at(node), StoreStep::Kind::kFileWritten});
+    }
+    void lose_backlog(std::uint32_t node) {
+        applied_[node] = stored_[node] = synced_[node];
+        publish(FilesFailed{at(node), DiskFate::kRolledBack, stored_[node], promise_[node], true});
+        tell_checkers(
+            StoreStep{at(node), StoreStep::Kind::kAdded, true, std::make_shared<cfs::Batch>()});
+        start(node);
+    }
+    std::uint64_t ask(std::uint32_t node, WishRef what = nullptr, bool by_ha = false) {
         const std::uint64_t ticket = kTickets + ++tickets_;
-        publish(FileAsked{at(node), ticket, std::move(what)});
+        publish(FileAsked{at(node), ticket, std::move(what), by_ha});
         return ticket;
     }
     // The operation gets its place after what the node has.
@@ -82,8 +95,8 @@ class FileTale : public History {
     }
 
     // Node `node` wants something, `nodes` apply and store it, and the caller hears so.
-    std::uint64_t write(std::uint32_t node, NodeMask nodes = 0b111) {
-        const std::uint64_t ticket = ask(node);
+    std::uint64_t write(std::uint32_t node, NodeMask nodes = 0b111, bool by_ha = false) {
+        const std::uint64_t ticket = ask(node, nullptr, by_ha);
         for (std::uint32_t other = 0; other < 3; ++other) {
             if ((nodes & mask_of(other)) != 0) {
                 apply(other, ticket);
@@ -108,6 +121,7 @@ class FileTale : public History {
   private:
     FilePlace applied_[3];
     FilePlace stored_[3];
+    FilePlace synced_[3];
     std::uint64_t promise_[3] = {};
     std::uint64_t epoch_ = 0;
     std::uint64_t tickets_ = 0;

@@ -58,6 +58,10 @@ class History {
     void publish(const Event& event) {
         recorder_.publish(event);
     }
+    template <typename Event>
+    void tell_checkers(const Event& event) {
+        recorder_.tell_checkers(event);
+    }
 
     // Three nodes form the first ring; each has sent one message that all have delivered.
     void form() {

@@ -1,0 +1,130 @@
+#include "sim/checkers/safe_writes.h"
+
+#include <algorithm>
+#include <string>
+
+#include "cfs/core/replica/histories/lineage.h"
+#include "sim/trace/store_record.h"
+
+namespace sim {
+
+namespace {
+
+std::optional<FilePlace> place_after(const std::vector<cfs::Record>& records) {
+    return records.empty()
+               ? std::nullopt
+               : std::optional(FilePlace{records.back().position, records.back().state});
+}
+
+}  // namespace
+
+void SafeWrites::on(const StoreStep& event) {
+    Disk& disk = disks_.at(event.where.node);
+    if (event.kind == StoreStep::Kind::kOpened) {
+        add_synced(event.where.node,
+                   place_after(event.stored->image.records).value_or(FilePlace{}));
+    } else if (event.kind == StoreStep::Kind::kCommitBegan) {
+        disk.committing = place_after(event.batch->records);
+    } else if (event.kind == StoreStep::Kind::kCommitEnded && event.ok && disk.committing) {
+        add_synced(event.where.node, *disk.committing);
+    } else if (event.kind == StoreStep::Kind::kAdded ||
+               event.kind == StoreStep::Kind::kFileWritten) {
+        disk.in_backlog = event.kind == StoreStep::Kind::kFileWritten;
+    }
+}
+
+void SafeWrites::on(const FileStored& event) {
+    if (!disks_.at(event.where.node).in_backlog) {
+        add_synced(event.where.node, event.durable);
+    }
+}
+
+void SafeWrites::add_synced(std::uint32_t node, const FilePlace& place) {
+    std::vector<Ref>& synced = disks_[node].synced;
+    if (const auto ref = ledger_->find(place)) {
+        std::erase_if(synced, [&](Ref end) { return ledger_->follows(*ref, end); });
+        synced.push_back(*ref);
+    }
+}
+
+NodeMask SafeWrites::disks_with(Ref write) const {
+    const auto has_it = [&](Ref end) { return ledger_->follows(end, write); };
+    NodeMask nodes = 0;
+    for (std::uint32_t node = 0; node < disks_.size(); ++node) {
+        nodes |= std::ranges::any_of(disks_[node].synced, has_it) ? mask_of(node) : 0;
+    }
+    return nodes;
+}
+
+void SafeWrites::on(const FileAsked& event) {
+    if (event.by_ha) {
+        of_ha_.insert(event.ticket);
+    }
+}
+
+void SafeWrites::on(const FileApplied& event) {
+    const std::uint64_t ticket = ticket_of(event.record->kind, event.record->time);
+    if (!waived_ && ledger_->fresh() && cfs::is_change(*event.record) && !of_ha_.contains(ticket)) {
+        ordinary_.insert(ledger_->replica(event.where.node).applied);
+    }
+}
+
+void SafeWrites::on(const FileAnswered& event) {
+    if (!ledger_->disks_trusted()) {
+        last_ = FileLedger::kRoot;
+        return;
+    }
+    const auto ref = ledger_->turn(event.ticket, event.where.node);
+    if (event.refusal != cfs::Refusal::kNone || !ref) {
+        return;
+    }
+    const bool ordinary = ordinary_.contains(*ref);
+    if (!ledger_->trusted()) {
+        const char* const excuse = ledger_->step(*ref).committed ? nullptr : "an override";
+        applies("S3", ordinary && !disk_lost_ ? excuse : "a lost backlog");
+    }
+    // A node that was paused may still answer HA from the backlogs of an earlier epoch.
+    if ((ordinary || event.epoch > last_epoch_) && !ledger_->related(*ref, last_)) {
+        check_loss(event.where, *ref);
+    }
+    if (!ordinary) {
+        return;
+    }
+    if (const NodeMask disks = disks_with(*ref); !ledger_->may_suffice(event.where.node, disks)) {
+        violate(event.where, "S18",
+                "the ordinary write at " + text(ledger_->step(*ref).place) +
+                    " is acknowledged, and only on the disks of " + members_text(disks));
+    }
+    const bool other_side = event.epoch > last_epoch_ && !ledger_->related(*ref, last_);
+    if (ledger_->step(*ref).committed && (ledger_->follows(*ref, last_) || other_side)) {
+        last_ = *ref;
+        last_epoch_ = std::max(last_epoch_, event.epoch);
+    }
+}
+
+void SafeWrites::on(const FilesFailed& event) {
+    disk_lost_ = disk_lost_ || (event.fate != DiskFate::kKept &&
+                                event.fate != DiskFate::kPowerCut && !event.lost_backlog);
+    last_ = ledger_->disks_trusted() ? last_ : FileLedger::kRoot;
+}
+
+void SafeWrites::on(const FilesSettled& event) {
+    const Ref state = ledger_->find(event.place).value_or(FileLedger::kRoot);
+    if (!ledger_->disks_trusted()) {
+        last_ = FileLedger::kRoot;
+    } else if (event.quiet ? !ledger_->follows(state, last_) : !ledger_->related(state, last_)) {
+        check_loss(event.where, state);
+    }
+}
+
+// A lost disk may have been one of the quorum, and a lost backlog then the last copy. FileHistory
+// judges those runs.
+void SafeWrites::check_loss(const Where& where, Ref state) {
+    if (!disk_lost_ && !ledger_->may_go_on_without(where.node, state, last_)) {
+        violate(where, "S3",
+                "the ordinary write at " + text(ledger_->step(last_).place) +
+                    " was acknowledged, and is not in " + text(ledger_->step(state).place));
+    }
+}
+
+}  // namespace sim
