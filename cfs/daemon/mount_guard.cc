@@ -15,6 +15,7 @@
 
 #include "cfs/fuse/mount_point.h"
 #include "cfs/store/backups.h"
+#include "totem/host/durable_file.h"
 #include "totem/net/file_descriptor.h"
 
 namespace cfs {
@@ -22,6 +23,8 @@ namespace cfs {
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr std::size_t kProbeBytes = 65536;  // more than a filesystem keeps inside an inode
 
 std::error_code errno_unless(bool done) { return {done ? 0 : errno, std::generic_category()}; }
 
@@ -71,10 +74,14 @@ std::error_code move_content(const fs::path& from, const fs::path& to) {
     fs::copy(from, to, fs::copy_options::recursive | fs::copy_options::copy_symlinks, error);
     error = error ? error : errno_unless(::syncfs(open_directory(to).get()) == 0);
     if (error) {
+        // fs::copy reports a full disk or an exceeded quota as EIO, so another write finds the
+        // cause.
+        const int cause =
+            totem::host::write_synced(to / ".probe", std::string(kProbeBytes, 'x'), {});
         std::error_code ignored;
-        const bool full = fs::space(to, ignored).available == 0;  // fs::copy reports that as EIO
         fs::remove_all(to, ignored);
-        return full ? std::make_error_code(std::errc::no_space_on_device) : error;
+        return cause == ENOSPC || cause == EDQUOT ? std::error_code(cause, std::generic_category())
+                                                  : error;
     }
     set_immutable(from, false);  // if that was needed and fails, the removal does
     for (auto entry = entries.begin(); entry != entries.end() && !error; ++entry) {

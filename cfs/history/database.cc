@@ -10,6 +10,7 @@
 #include "cfs/core/tree/fields.h"
 #include "cfs/store/sqlite.h"
 #include "cfs/store/sqlite_open.h"
+#include "cfs/store/sqlite_quota.h"
 
 namespace cfs::file_history {
 
@@ -144,6 +145,7 @@ Database::Result<std::unique_ptr<Database>> Database::open(const std::string& pa
         return Unexpected{sqlite::system_error(path, "cannot be created")};
     }
     std::unique_ptr<Database> database(new Database(path, retention));
+    sqlite::treat_quota_as_full_disk();
     sqlite3* handle = nullptr;
     const int code = sqlite3_open_v2(path.c_str(), &handle, SQLITE_OPEN_READWRITE, nullptr);
     database->handle_ = std::make_unique<sqlite::Database>(handle);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cfs/store/log_check.h"
+#include "cfs/store/sqlite_quota.h"
 #include "cfs/store/sqlite_rows.h"
 #include "cfs/store/sqlite_store.h"
 #include "totem/host/durable_file.h"
@@ -205,6 +206,7 @@ bool has_our_header(const Database& database) {
 }
 
 Database open_handle(const std::string& path, int flags) {
+    treat_quota_as_full_disk();
     sqlite3* handle = nullptr;
     sqlite3_open_v2(path.c_str(), &handle, flags | SQLITE_OPEN_NOMUTEX, nullptr);
     if (handle != nullptr) {
