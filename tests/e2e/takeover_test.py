@@ -125,6 +125,19 @@ class Takeover(files.FilesTest):
         self.catch_up_without_a_copy()
         self.hand_back_and_return()
 
+    def test_config_db_has_each_change_within_seconds(self):
+        """With the pause between exports, it would lack each for over 20 s."""
+        self.lab = self.cluster([harness.OURS])
+        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.lab.start()
+        self.give_config_db(1, [("nodes/node1/lxc/%d.conf" % guest, b"x" * 500) for guest in range(200, 500)])
+        self.start(1)
+        self.wait_writable([1])
+        for change in range(20 if harness.FULL else 3):
+            self.write(1, "storage.cfg", "change %d" % change)
+            harness.wait_for("change %d in config.db" % change, lambda: self.lab.run(
+                1, "grep", "-ls", "change %d" % change, CONFIG_DB, check=False), 10)
+
 
 if __name__ == "__main__":
     unittest.main()

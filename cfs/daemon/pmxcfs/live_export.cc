@@ -22,6 +22,8 @@ constexpr std::uint64_t kExportBytesPerSecond = 8192;
 // The disk's budget is 72 MB an hour, of which 20 minutes' worth can be saved up.
 constexpr std::uint64_t kBudgetBytesPerSecond = 20000;
 constexpr std::chrono::minutes kBudgetSaved{20};
+// Also the least that an export is charged, since its syncs cost the same at any size.
+constexpr std::chrono::seconds kShortestPause{4};
 
 std::uint64_t export_bytes(const TreeView& tree) {
     return tree.summary().bytes + 128 * tree.summary().inodes;
@@ -29,8 +31,8 @@ std::uint64_t export_bytes(const TreeView& tree) {
 
 // Lets a series of changes share one export.
 std::chrono::seconds pause_after_export(const TreeView& tree) {
-    return std::chrono::seconds(
-        std::min<std::uint64_t>(4 + export_bytes(tree) / kExportBytesPerSecond, 50));
+    const std::chrono::seconds by_size(export_bytes(tree) / kExportBytesPerSecond);
+    return std::min(kShortestPause + by_size, std::chrono::seconds(50));
 }
 
 std::string cluster_file_of(const TreeView& tree) {
@@ -66,7 +68,13 @@ void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
     } else {
         problem = problem ? problem : refresh(now, tree);
         next_at_ = now + pause_after_export(tree);
-        next_at_ = problem ? next_at_ : std::max(next_at_, charge_budget(now));
+        if (!problem) {
+            const totem::Instant affordable_at = charge_budget(now);
+            // A backup job may copy the file at any time, so the pause lasts only while more than
+            // half of the budget's savings are spent.
+            const totem::Instant half_saved_at = paid_until_ - kBudgetSaved / 2;
+            next_at_ = std::max(std::min(next_at_, half_saved_at), affordable_at);
+        }
     }
     report(last && !intact && !problem ? files_.record_stop(tree) : problem);
     finished_ = last && !reported_;
@@ -86,9 +94,11 @@ void LiveExport::end() {
 totem::Instant LiveExport::charge_budget(totem::Instant now) {
     std::error_code error;
     const std::uintmax_t bytes = std::filesystem::file_size(files_.config_db(), error);
-    const std::chrono::seconds cost(error ? 0 : bytes / kBudgetBytesPerSecond);
+    using std::chrono::milliseconds;
+    const milliseconds by_size(error ? 0 : 1000 * bytes / kBudgetBytesPerSecond);
+    const milliseconds cost = std::max<milliseconds>(by_size, kShortestPause);
     paid_until_ = std::max(paid_until_, now) + cost;
-    return paid_until_ - std::max<std::chrono::seconds>(kBudgetSaved - cost, {});
+    return paid_until_ - std::max<milliseconds>(kBudgetSaved - cost, {});
 }
 
 // The record accepts the old file and the new one until the rename is durable.

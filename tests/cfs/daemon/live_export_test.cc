@@ -40,13 +40,44 @@ TEST_F(TakingOver, LocksAndStatusFilesCauseNoRefreshAndOthersOneWithinAMinute) {
         replica.put("nodes/a/lrm_status.tmp.7", "x");
         live.poll(Instant{seconds(100)}, replica.state.tree(), false);
         EXPECT_TRUE(exported() == before);
-        replica.mkdirs("first");
-        live.poll(Instant{seconds(101)}, replica.state.tree(), false);
+        for (int i = 0; i < 12; ++i) {  // these spend half of the budget's savings
+            replica.mkdirs("first" + std::to_string(i));
+            live.poll(Instant{seconds(101)}, replica.state.tree(), false);
+        }
         replica.put("second", "x");
-        live.poll(Instant{seconds(130)}, replica.state.tree(), false);
-        EXPECT_TRUE(exported().contains("/first") && !exported().contains("/second"));
+        live.poll(Instant{seconds(102)}, replica.state.tree(), false);
+        EXPECT_TRUE(exported().contains("/first0") && !exported().contains("/second"));
         live.poll(Instant{seconds(155)}, replica.state.tree(), false);
         EXPECT_TRUE(exported().contains("/second"));
+    });
+}
+
+TEST_F(TakingOver, EachOfAFewChangesIsExportedAtOnce) {
+    serve([&](testing::Replica& replica) {
+        for (int guest = 101; guest <= 400; ++guest) {
+            replica.put("nodes/a/lxc/" + std::to_string(guest) + ".conf", std::string(500, 'x'));
+        }
+        LiveExport live = live_export(replica.state.tree());
+        for (int second = 0; second < 30; ++second) {
+            replica.put("storage.cfg", std::to_string(second));
+            live.poll(Instant{std::chrono::seconds(second)}, replica.state.tree(), false);
+            ASSERT_TRUE(exported() == listing_of(replica.state.tree())) << second;
+        }
+    });
+}
+
+TEST_F(TakingOver, ASmallTreeThatAlwaysChangesIsNotExportedAtEachPoll) {
+    serve([&](testing::Replica& replica) {
+        LiveExport live = live_export(replica.state.tree());
+        std::string stamp;
+        int late_exports = 0;
+        for (int second = 0; second < 400; ++second) {
+            replica.put("storage.cfg", std::to_string(second));
+            live.poll(Instant{std::chrono::seconds(second)}, replica.state.tree(), false);
+            const std::string now = TakeoverFiles(line()).stamp();
+            late_exports += std::exchange(stamp, now) != now && second >= 300 ? 1 : 0;
+        }
+        EXPECT_EQ(late_exports, 25);
     });
 }
 
