@@ -1,5 +1,6 @@
 // `pvecm backup FILE` writes this node's files, as of one instant, to a file. `pvecm restore FILE`
-// brings them back through the mount, as ordinary replicated writes.
+// brings them back through the mount, as ordinary replicated writes. It first saves the present
+// files, if it replaces or removes any.
 //
 // Exit status: 0 done; 1 cfsd refuses or does not answer, or a file was not restored; 255
 // otherwise.
@@ -18,10 +19,12 @@
 #include "pvecm/backup/file_listing.h"
 #include "pvecm/backup/restore_plan.h"
 #include "pvecm/backup/snapshot.h"
+#include "pvecm/backup/undo_copy.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/conflict/restore.h"
 #include "pvecm/tree_path.h"
+#include "totem/core/quoting.h"
 
 namespace pvecm {
 
@@ -142,11 +145,54 @@ class Restoration {
             list(output());
             return kDone;
         }
-        const int refusal = to_ != nullptr ? make_directory() : confirm();
+        int refusal = to_ != nullptr ? make_directory() : confirm();
+        if (refusal == kDone && files_lost() != 0) {
+            refusal = save_present_files(scope);
+        }
         return refusal != kDone ? refusal : apply();
     }
 
   private:
+    // How many the plan replaces or removes.
+    [[nodiscard]] std::ptrdiff_t files_lost() const {
+        return std::ranges::count_if(
+            plan_, [](const SavedFile& step) { return step.current != SavedFile::kMissing; });
+    }
+
+    // They are read again, since the question may have been open for long.
+    [[nodiscard]] int save_present_files(const RestoreScope& scope) {
+        const std::string refusal =
+            "nothing was restored, because the present files cannot be saved: ";
+        const auto present = fetch_tree(cfsd_);
+        if (!present) {
+            return fail(*context_, refusal + present.error().text, kRefused);
+        }
+        const auto copy = save_undo_copy(*context_, present->tree(), values_->text("file"));
+        if (!copy) {
+            return fail(*context_, refusal + copy.error() +
+                                       ". Repeat the command once the cause is gone, or extract "
+                                       "the files elsewhere with -to");
+        }
+        undo_file_ = *copy;
+        undo_command_ = undo_command(present->tree(), scope.paths);
+        context_->err << "Saved the present files to " << undo_file_ << ".\n" << std::flush;
+        return kDone;
+    }
+
+    // A path that the copy lacks would make the command fail. Without any, it would restore all.
+    [[nodiscard]] std::string undo_command(const cfs::TreeView& copy,
+                                           std::vector<std::string> paths) const {
+        const auto is_missing = [&](const std::string& path) { return !copy.resolve(path); };
+        if (!std::ranges::all_of(paths, is_missing)) {
+            std::erase_if(paths, is_missing);
+        }
+        std::string command = "pvecm restore " + totem::shell_word(undo_file_);
+        for (const std::string& path : paths) {
+            command += ' ' + totem::shell_word(directory_ + path);
+        }
+        return command;
+    }
+
     // A config.db has no checksum. One without any file must not empty the cluster.
     [[nodiscard]] bool is_emptied() const {
         bool has_file = false;
@@ -181,7 +227,11 @@ class Restoration {
     }
 
     [[nodiscard]] FileListing output() const {
-        return {context_->out, directory_, *values_, {{"file", values_->text("file")}}};
+        nlohmann::ordered_json head{{"file", values_->text("file")}};
+        if (!undo_file_.empty()) {
+            head["undo_file"] = undo_file_;
+        }
+        return {context_->out, directory_, *values_, head};
     }
 
     // Without `results`, it lists the plan.
@@ -209,8 +259,7 @@ class Restoration {
                             "): see pvecm status, or extract the files elsewhere with -to",
                         kRefused);
         }
-        const auto lost = std::ranges::count_if(
-            plan_, [](const SavedFile& step) { return step.current != SavedFile::kMissing; });
+        const auto lost = files_lost();
         if (lost == 0 || values_->flag("yes")) {
             return kDone;
         }
@@ -238,6 +287,10 @@ class Restoration {
                           to_ != nullptr ? FileWriter::Target::kCopy : FileWriter::Target::kMount);
         const auto results = restore_files(*context_, writer, plan_, {true, read});
         list(output(), results);
+        if (!undo_command_.empty()) {
+            context_->out.flush();
+            context_->err << "To undo this restore: " << undo_command_ << '\n';
+        }
         const auto failed = static_cast<std::size_t>(std::ranges::count_if(
             results, [](const RestoreResult& each) { return !each.reason.empty(); }));
         if (to_ == nullptr) {
@@ -254,6 +307,8 @@ class Restoration {
     const std::string* to_;  // null: into the mount
     std::string directory_;
     std::vector<SavedFile> plan_;
+    std::string undo_file_;  // empty, like the next: the present files were not saved
+    std::string undo_command_;
 };
 
 int run_restore(Context& context, const Values& values) {

@@ -173,6 +173,7 @@ def conflict(t):
 
 FILES = "mkdir /etc/pve/d; cd /etc/pve/d; for f in a b c; do echo $f >$f; done; "
 FILES_ARE_BACK = "cd /etc/pve/d; test \"$(ls -A | xargs) $(cat a b c | xargs)\" = 'a b c a b c'"
+REMOVED_FILE_IS_SAVED = "test $(uname -n) != node1 || grep only-today /var/lib/pve-cluster/backup/before-restore-*/*.db"
 NO_DEVICE = "test ! -e /etc/corosync/qdevice/net/nssdb; " + in_conf("device", 0)
 DEVICE_VOTES = "pvecm status | grep 'A,V,.*local'"
 ENABLED_DEVICE_VOTES = "if test -e %s && grep model: %s; then %s; fi" % (ENABLED, CONF, DEVICE_VOTES)
@@ -232,8 +233,8 @@ ROWS = {
     "link_remove": Row("link remove 0", in_conf("ring0_addr", 0), done="does not exist"),
     "rotate_key": Row("rotate-key", "test ! -e %s.next; if grep 'test key' %s; then false; fi" % (KEY, KEY)),
     "revert": Row("revert /etc/pve/d -yes", FILES_ARE_BACK, FILES + "rm -r /etc/pve/d"),
-    "restore": Row("restore /run/pve.db /etc/pve/d -yes", FILES_ARE_BACK,
-                   FILES + "pvecm backup /run/pve.db; rm a; echo other >b; echo new >d"),
+    "restore": Row("restore /run/pve.db /etc/pve/d -yes", FILES_ARE_BACK + "; " + REMOVED_FILE_IS_SAVED,
+                   FILES + "pvecm backup /run/pve.db; rm a; echo other >b; echo only-today >d"),
     "updatecerts": Row("updatecerts", "test -d /etc/pve/nodes/node1/lxc", "rm -rf /etc/pve/nodes/node1"),
     "conflict_keep": Row("conflict keep node1", "grep node1 /etc/pve/side", conflict, ("three",),
                          stays=("saved_changes",)),

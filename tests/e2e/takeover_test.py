@@ -66,7 +66,7 @@ class Takeover(files.FilesTest):
         self.assertIn("replace: /etc/pve/storage.cfg", self.pvecm(1, "restore", "/run/backup.db", "-dry-run"))
         self.assertIn("nothing was restored", self.pvecm(1, "restore", "/run/backup.db", status=255))
         self.assertEqual(self.shell(1, LISTING), damaged)
-        self.assertEqual(self.pvecm(1, "restore", "/run/backup.db", "storage.cfg", "-yes"),
+        self.assertEqual(self.shell(1, "%s restore /run/backup.db storage.cfg -yes 2>/dev/null" % harness.PVECM),
                          "replaced: /etc/pve/storage.cfg\n")
         for directory, path in (("/etc/pve/priv", "key"), ("/etc/pve/nodes", "../priv/key"), ("/run", "priv/key"),
                                 ("/etc/pve/nodes", "priv/key")):
