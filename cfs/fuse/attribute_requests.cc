@@ -84,6 +84,9 @@ void AttributeRequests::set_in_tree(fuse_req_t request, const FoundInode& found,
         fuse_reply_err(request, EINVAL);
         return;
     }
+    if (wanted.has(FUSE_SET_ATTR_MODE) && (wanted.values.st_mode & S_IRGRP) != 0) {
+        context_.closed_names.on_opened(*found.view, found.entry->inode);
+    }
     std::vector<Change> changes = changes_for(found, wanted);
     if (changes.empty()) {
         get(request, found.entry->inode);

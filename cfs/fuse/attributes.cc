@@ -64,7 +64,8 @@ Inode from_kernel(KernelInode inode) noexcept {
     if (inode == kKernelRoot) {
         return kRootInode;
     }
-    return Inode{raw(inode) == kTreeOne ? raw(kKernelRoot) : raw(inode)};
+    const std::uint64_t number = raw(inode) & ~kAliasBit;
+    return Inode{number == kTreeOne ? raw(kKernelRoot) : number};
 }
 
 mode_t permissions(const TreeView& view, const Entry& entry, bool writable, AccessRules rules) {

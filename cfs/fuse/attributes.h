@@ -21,6 +21,8 @@ enum class KernelInode : std::uint64_t {};
 inline constexpr KernelInode kKernelRoot{1};
 // From here on: what is shown and not stored (views.h). No inode of a tree reaches it.
 inline constexpr std::uint64_t kFirstViewInode = std::uint64_t{1} << 52U;
+// Gives an inode of the tree a second number (recent_lookups.h), which stat(2) never shows.
+inline constexpr std::uint64_t kAliasBit = std::uint64_t{1} << 53U;
 
 [[nodiscard]] constexpr std::uint64_t raw(KernelInode inode) noexcept {
     return static_cast<std::uint64_t>(inode);

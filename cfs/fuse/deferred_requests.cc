@@ -220,6 +220,12 @@ void DeferredRequests::rename(fuse_req_t request, Place from, Place to, unsigned
     const Move change{from_kernel(from.parent), from.name, from_kernel(to.parent), to.name,
                       flags != 0};
     const auto ask = [&](DeferredFiles::CallId call) {
+        // A Put cannot close its file, so the file becomes an ordinary one first.
+        const EntryRef source = files_.child(change.parent, change.name);
+        if (source &&
+            context_.closed_names.closes_source(thread_of(request), *view, *source, change)) {
+            return files_.use(call, source->inode);
+        }
         return files_.rename(call, *view, change, wall_clock());
     };
     const auto waiting = [&] {
@@ -237,8 +243,9 @@ void DeferredRequests::rename(fuse_req_t request, Place from, Place to, unsigned
 
 void DeferredRequests::create(fuse_req_t request, Place place, const fuse_file_info& info) {
     EntryRef file;
-    if (may_be_deferred(info) && wake_ >= 0 && context_.files.defers_files()) {
-        const auto pid = static_cast<std::uint32_t>(fuse_req_ctx(request)->pid);
+    if (may_be_deferred(info) && wake_ >= 0 && context_.files.defers_files() &&
+        !context_.closes_new(request, place)) {
+        const auto pid = static_cast<std::uint32_t>(thread_of(request));
         const std::lock_guard lock(mutex_);
         file = files_.create(monotonic_now(), *context_.inodes.view(),
                              {from_kernel(place.parent), place.name, pid, wall_clock()});

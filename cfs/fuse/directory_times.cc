@@ -1,7 +1,8 @@
 #include "cfs/fuse/directory_times.h"
 
 #include <map>
-#include <string_view>
+
+#include "cfs/fuse/temporary_name.h"
 
 namespace cfs {
 
@@ -9,9 +10,7 @@ namespace {
 
 // NAME.tmp.PID. Such a file reaches the tree if its rename is late, or if it cannot be deferred.
 bool is_temporary_file(const Entry& entry) {
-    const std::string_view name = entry.name;
-    const std::string_view stem = name.substr(0, name.find_last_not_of("0123456789") + 1);
-    return !entry.is_directory() && stem != name && stem.ends_with(".tmp.");
+    return !entry.is_directory() && target_of_temporary(entry.name);
 }
 
 // Each directory in which an entry has come or gone, and whether it still has the same names.

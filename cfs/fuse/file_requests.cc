@@ -61,7 +61,8 @@ void FileRequests::create(fuse_req_t request, Place place, const fuse_file_info&
     if (would_block(info)) {
         context_.submitter.refuse(request, change, EACCES);
     } else {
-        context_.submitter.submit(request, change, {created});
+        context_.submitter.submit(request, change,
+                                  context_.after_create(request, place, {created}));
     }
 }
 

@@ -110,6 +110,8 @@ void on_link(fuse_req_t request, fuse_ino_t /*inode*/, fuse_ino_t /*new_parent*/
 void on_open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
     if (const ViewEntry* file = virtual_file(inode)) {
         server_of(request).virtual_files.open(request, *file, *info);
+    } else if (server_of(request).names.withdraws_alias(request, KernelInode{inode})) {
+        fuse_reply_err(request, ESTALE);  // the kernel looks the path up again
     } else {
         server_of(request).deferred.open(request, in_tree(inode), *info);
     }

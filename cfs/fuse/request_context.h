@@ -3,8 +3,10 @@
 
 #include <string_view>
 #include <sys/types.h>
+#include <utility>
 
 #include "cfs/fuse/attributes.h"
+#include "cfs/fuse/closed_names.h"
 #include "cfs/fuse/files.h"
 #include "cfs/fuse/inode_table.h"
 #include "cfs/fuse/low_level.h"
@@ -22,10 +24,14 @@ struct Place {
     std::string_view name{};
 };
 
+// The thread that has made the system call.
+[[nodiscard]] inline pid_t thread_of(fuse_req_t request) { return fuse_req_ctx(request)->pid; }
+
 struct RequestContext {
     Files& files;
     InodeTable& inodes;
     Submitter& submitter;
+    ClosedNames& closed_names;
     gid_t group = 0;  // of everything
     uid_t user = 0;   // likewise
 
@@ -39,6 +45,23 @@ struct RequestContext {
         entry.attr = found.attributes(ownership());
         entry.attr_timeout = kAttributeSeconds;
         return entry;
+    }
+
+    [[nodiscard]] bool closes_new(fuse_req_t request, Place place) const {
+        return closed_names.closes_new(thread_of(request), *inodes.view(),
+                                       from_kernel(place.parent), place.name);
+    }
+
+    // What follows the creation of a file: `then`, after closing the file if ClosedNames wants
+    // that.
+    [[nodiscard]] Submitter::Then after_create(fuse_req_t request, Place place,
+                                               Submitter::Then then) const {
+        if (!closes_new(request, place)) {
+            return then;
+        }
+        return {[to = &submitter, then = std::move(then)](Ticket ticket, Inode inode) {
+            to->submit(ticket, SetOwnerOnly{inode, true}, then);
+        }};
     }
 };
 

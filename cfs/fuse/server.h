@@ -23,11 +23,13 @@ struct Server {
     Server(Files& daemon, const MountOptions& options)
         : inodes(daemon),
           submitter(daemon, inodes, options.on_failed),
-          context{daemon, inodes, submitter, options.group, options.user},
+          closed_names(daemon),
+          context{daemon, inodes, submitter, closed_names, options.group, options.user},
           virtual_files(context, options.started) {}
 
     InodeTable inodes;
     Submitter submitter;
+    ClosedNames closed_names;
     RequestContext context;
 
     VirtualFiles virtual_files;

@@ -71,6 +71,7 @@ target_link_libraries(cfs_fake_mount PRIVATE cfs_fake_files quorate_options)
 quorate_test(cfs_fuse_mount_test
     fuse/mounted.cc fuse/mount_names_test.cc fuse/mount_content_test.cc fuse/mount_cluster_test.cc
     fuse/mount_killed_test.cc fuse/mount_point_test.cc fuse/mount_deferred_test.cc
+    fuse/mount_races_test.cc fuse/mount_closed_test.cc
     DEPENDS cfs_fake_files NEEDS lab)
 add_dependencies(cfs_fuse_mount_test cfs_fake_mount)
 set_tests_properties(cfs_fuse_mount_test PROPERTIES LABELS lab TIMEOUT 1800)

@@ -54,9 +54,22 @@ std::shared_ptr<const TreeView> FakeFiles::snapshot() const {
     return view_;
 }
 
+// The mount asks this for all attributes that it shows.
 bool FakeFiles::writable() const {
-    const std::lock_guard lock(mutex_);
+    std::unique_lock lock(mutex_);
+    if (before_answer_ && std::this_thread::get_id() != thread_.get_id() && answers_left_-- == 0) {
+        const auto action = std::exchange(before_answer_, {});
+        lock.unlock();
+        action();
+        lock.lock();
+    }
     return writable_;
+}
+
+bool FakeFiles::before_answer(std::size_t answers, std::function<void()> action) {
+    const std::lock_guard lock(mutex_);
+    answers_left_ = answers;
+    return std::exchange(before_answer_, std::move(action)) != nullptr;
 }
 
 bool FakeFiles::accepting() const {

@@ -40,6 +40,7 @@ class FakeFiles : public Files {
     [[nodiscard]] std::string node_name() const override { return "n1"; }
     void submit(Wish wish, Completion completion) override;
     void abandon(std::uint64_t /*caller*/) override {}  // its operations count as sent
+    [[nodiscard]] AccessRules access_rules() const override { return rules; }
     [[nodiscard]] bool debug() const override;
     void set_debug(bool on) override;
 
@@ -68,10 +69,15 @@ class FakeFiles : public Files {
     // The node takes the history of others, who have created this file and nothing else. No wish
     // may be under way.
     void adopt_other_history(const std::string& name);
+    // Runs `action` just before the mount's answer with attributes, after `answers` others. The
+    // mount has read the tree for that answer by then. Returns whether an earlier one was still
+    // due.
+    bool before_answer(std::size_t answers, std::function<void()> action);
     // Kinds of the wishes so far, as places in Change.
     [[nodiscard]] std::vector<std::size_t> kinds() const;
 
     std::atomic<bool> defers{false};
+    std::atomic<AccessRules> rules{AccessRules::kPlain};
     std::atomic<bool> older_member{false};  // so a Put's stand-in is applied
 
   private:
@@ -96,6 +102,8 @@ class FakeFiles : public Files {
     Refusal refusal_ = Refusal::kNone;
     std::chrono::microseconds delay_{0};
     std::vector<std::size_t> kinds_;
+    mutable std::size_t answers_left_ = 0;
+    mutable std::function<void()> before_answer_;
     std::shared_ptr<const TreeView> view_;
     std::mutex attached_;  // guards mount_ and its use: who detaches it may destroy it next
     Mount* mount_ = nullptr;
