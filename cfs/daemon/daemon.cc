@@ -153,7 +153,10 @@ std::optional<Failure> Daemon::open_all() {
     make_history();
     make_control();
     make_group();
-    if (auto problem = files_lost_ ? std::nullopt : mount_->start()) {
+    if (!files_lost_ && !local_ && ring_daemon_runs(line_)) {
+        catch_up_.emplace(clock_now(), [this](const auto& text) { say(Severity::kWarning, text); });
+    }
+    if (auto problem = files_lost_ ? std::nullopt : mount_->open_session()) {
         return Failure{*problem, kExitStart};
     }
     start_host_files();
@@ -169,20 +172,21 @@ std::optional<Failure> Daemon::open_all() {
 // its corosync.conf afterwards.
 void Daemon::wait_until_ready() {
     fetch_by_ = steady_clock::now() + kFetchAtMost;
-    const bool ring_runs = ring_daemon_runs(line_);
+    const bool ring_runs = catch_up_ || ring_daemon_runs(line_);
     const auto is_ready = [&] {
         serve_files();
         return stopping_ || failed_ || local_ ||
-               (ring_runs ? !files_lost_
+               (ring_runs ? api_ != nullptr
                           : !host_config_awaits_repair(line_, *published_->snapshot()));
     };
-    static_cast<void>(
-        totem::process::wait_until(is_ready, ring_runs ? kFetchAtMost : kRepairAtMost));
+    const auto with_ring = catch_up_ ? CatchUpWait::kAtMost : kFetchAtMost;
+    static_cast<void>(totem::process::wait_until(is_ready, ring_runs ? with_ring : kRepairAtMost));
 }
 
 // Starts all that shows the files, once they are there.
 void Daemon::serve_files() {
-    if (api_) {
+    if (api_ || (catch_up_ &&
+                 catch_up_->goes_on(clock_now(), published_->status(), published_->cluster()))) {
         return;
     }
     if (files_lost_ && !published_->status().in_sync) {

@@ -15,6 +15,7 @@
 
 #include "cfs/daemon/alerts/store_alerts.h"
 #include "cfs/daemon/api/api_thread.h"
+#include "cfs/daemon/catch_up_wait.h"
 #include "cfs/daemon/config/local_config.h"
 #include "cfs/daemon/control/control_thread.h"
 #include "cfs/daemon/exit_codes.h"
@@ -91,6 +92,7 @@ class Daemon {
     std::unique_ptr<Mount> mount_;
     std::atomic<bool> files_lost_{false};  // with the database; nothing shows the empty tree
     Deadline fetch_by_;                    // then their lack is reported, once
+    std::optional<CatchUpWait> catch_up_;  // if the mount is not served at once
     std::unique_ptr<ApiThread> api_;
     std::unique_ptr<HistoryThread> history_;
     std::unique_ptr<ControlThread> control_;  // the next two threads call it, so it outlives them

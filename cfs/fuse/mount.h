@@ -50,8 +50,10 @@ class Mount {
     Mount(Mount&&) = delete;
     Mount& operator=(Mount&&) = delete;
 
-    // Mounts and begins to serve. Says what is wrong in one line, or nothing. It throws if it gets
-    // no thread, and another call then does what is left.
+    // Only mounts, so that callers wait until start(). Says what is wrong in one line, or nothing.
+    [[nodiscard]] std::optional<std::string> open_session();
+    // Mounts unless that is done, and begins to serve. Says what is wrong in one line, or nothing.
+    // It throws if it gets no thread, and another call then does what is left.
     [[nodiscard]] std::optional<std::string> start();
     // Unmounts, whoever still uses it, and answers every request that waits (ETIMEDOUT: nobody
     // knows whether it happened). Waits for nobody outside.
@@ -75,7 +77,6 @@ class Mount {
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
 
   private:
-    [[nodiscard]] std::optional<std::string> open_session();
     void run();
 
     MountOptions options_;

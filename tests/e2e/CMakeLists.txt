@@ -82,6 +82,7 @@ quorate_lab_test(e2e_cfsd_history ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_history_test.
 quorate_lab_test(e2e_restore ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py)
 quorate_lab_test(e2e_revert ${CMAKE_CURRENT_SOURCE_DIR}/revert_test.py)
 quorate_lab_test(e2e_cfsd_replace ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_replace_test.py)
+quorate_lab_test(e2e_cfsd_guarantees ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_guarantees_test.py)
 quorate_lab_test(e2e_cfsd_tools ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_tools_test.py)
 quorate_lab_test(e2e_cfsd_retries ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_retries_test.py)
 quorate_lab_test(e2e_cfsd_slow_line ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_slow_line_test.py)

@@ -119,7 +119,7 @@ class FilesTest(harness.LabTest):
                      self.lab.program(node, "cfsd"), "-f", *words)
         if mounted:
             wait_for("cfsd of node %d has mounted" % node,
-                     lambda: self.log(node).count(" is mounted") > before, 10)
+                     lambda: self.log(node).count(" is mounted") > before, 20)
 
     def hang_disk(self, node, ms):
         self.lab.run(node, "sh", "-c", "echo %d >/run/slow_disk" % ms)
