@@ -84,7 +84,7 @@ quorate_shell(quorate_sim
     experiment/cluster.cc experiment/cluster_tables.cc experiment/descriptions.cc experiment/expectations.cc
     experiment/scenario_file.cc experiment/limits.cc experiment/narration.cc experiment/omissions.cc experiment/run.cc experiment/setup.cc
     experiment/state_log.cc experiment/steady_load.cc experiment/timeline.cc experiment/timeline_tables.cc
-    scenario/command_counts.cc scenario/shares.cc world/strikes.cc world/settling.cc world/true_problems.cc
+    scenario/play_seeds.cc scenario/seed_result.cc scenario/worker_processes.cc scenario/command_counts.cc scenario/shares.cc world/strikes.cc world/settling.cc world/true_problems.cc
     experiment/experiment.cc experiment/gaps.cc experiment/reason.cc experiment/story.cc experiment/story_text.cc
     DEPENDS sim_machines sim_checkers health_core Threads::Threads)
 target_compile_definitions(quorate_sim PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <ctime>
+#include <sys/resource.h>
 #include <utility>
 
 #include "sim/checkers/property_names.h"
@@ -15,7 +15,9 @@
 #include "sim/model/profile.h"
 #include "sim/model/timers.h"
 #include "sim/model/untidy_faults.h"
+#include "sim/scenario/play_seeds.h"
 #include "sim/scenario/run_summary.h"
+#include "sim/scenario/worker_processes.h"
 #include "sim/scenario/workers.h"
 #include "totem/core/check.h"
 #include "totem/core/quoting.h"
@@ -32,18 +34,14 @@ std::string& checked_run() {
     return replay;
 }
 
-// The same, of the seed that this thread runs for a campaign.
-std::string& checked_seed() {
-    static thread_local std::string replay;
-    return replay;
-}
-
 void print(const std::string& line) { std::printf("%s\n", line.c_str()); }
 
 void on_failed_check(const totem::CheckFailure& failure) {
-    print("violation: check  (" + std::string(failure.expression) + ") at " + failure.file + ":" +
-          std::to_string(failure.line));
-    print("replay: " + (checked_seed().empty() ? checked_run() : checked_seed()));
+    const std::string what = "(" + std::string(failure.expression) + ") at " + failure.file + ":" +
+                             std::to_string(failure.line);
+    crash_if_worker({"check", what});
+    print("violation: check  " + what);
+    print("replay: " + checked_run());
     std::fflush(stdout);
     std::_Exit(1);
 }
@@ -65,9 +63,13 @@ void print_violation(const Outcome& outcome, const std::string& replay) {
         print("  " + outcome.evidence[i]);
     }
     const auto words = property_words(violation.property);
-    print("violation: " + violation.checker + " " + violation.property +
-          (words ? " (" + words->name + ")" : "") + " at " + text(violation.where) + ": " +
-          violation.evidence);
+    if (violation.checker.empty()) {  // a Crash
+        print("violation: " + violation.property + "  " + violation.evidence);
+    } else {
+        print("violation: " + violation.checker + " " + violation.property +
+              (words ? " (" + words->name + ")" : "") + " at " + text(violation.where) + ": " +
+              violation.evidence);
+    }
     if (words) {
         print("what must hold: " + words->statement);
     }
@@ -92,20 +94,19 @@ struct Totals {
     CommandCounts commands;
     FilesDone files;
     RunSummary summary;
+    std::optional<std::string> error;  // of play_seeds()
 };
 
-// As run_scenario(), and it fills in `played`.
-Outcome play(const Scenario& scenario, bool log, bool trace, Played& played) {
-    World world(scenario.options, scenario.schedule);
-    world.recorder().add_checker<FaultCounter>(played);
-    world.recorder().add_checker<CommandCounter>(played.commands);
-    if (log || trace) {
-        world.recorder().set_log(print, trace);
+// Of this process and its workers that have ended.
+double processor_seconds() {
+    double sum = 0;
+    for (const auto who : {RUSAGE_SELF, RUSAGE_CHILDREN}) {
+        rusage used{};
+        ::getrusage(who, &used);
+        sum += static_cast<double>(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +
+               static_cast<double>(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
     }
-    Outcome outcome = world.run();
-    played.options = scenario.options;
-    played.length = world.now().time_since_epoch();
-    return outcome;
+    return sum;
 }
 
 // Whether the seed did enough to prove anything.
@@ -157,8 +158,8 @@ void print_totals(const Totals& totals) {
 }
 
 // Rates are per second of processor time: what one core of its own would do.
-void print_counters(const Request& request, const Totals& totals, std::clock_t took) {
-    const double elapsed = static_cast<double>(took + 1) / CLOCKS_PER_SEC;
+void print_counters(const Request& request, const Totals& totals, double took) {
+    const double elapsed = took + 1e-6;
     const auto rate = [elapsed](std::uint64_t count) {
         return std::to_string(static_cast<std::uint64_t>(static_cast<double>(count) / elapsed));
     };
@@ -298,26 +299,26 @@ int run_file(Request request) {
     Tally tally;
     CommandCounts commands;
     RunSummary summary;
-    for (std::uint64_t run = 0; run < request.seeds && (violations == 0 || request.keep_going);
-         ++run) {
-        const std::uint64_t seed = request.first_seed + run;
+    const auto scenario_of = [&](std::uint64_t seed) {
         request.seed_given = seed != first->options.seed;
-        const auto scenario = request.seed_given ? load_scenario(request.scenario, seed) : first;
-        if (!scenario) {
-            print(scenario.error());
-            return 1;
-        }
-        if (!request.on_seed) {
-            note_late_faults(*scenario);
-        }
         name_run_for_checks(replay_command(request, seed));
-        Played played;
-        const Outcome outcome = play(*scenario, request.log, request.trace, played);
+        return request.seed_given ? load_scenario(request.scenario, seed) : first;
+    };
+    const auto take = [&](std::uint64_t seed, const Scenario& scenario, const SeedResult& result) {
+        const auto& [played, outcome] = result;
+        if (!request.on_seed) {
+            note_late_faults(scenario);
+        }
         summary.add(played, outcome);
         print_seed(request, seed, played, outcome);
         violations += outcome.violation ? 1 : 0;
         add_tally(tally, outcome.tally);
         add_counts(commands, played.commands);
+        return violations == 0 || request.keep_going;
+    };
+    if (const auto error = play_seeds(request, request.seeds, scenario_of, take)) {
+        print(*error);
+        return 1;
     }
     if (!request.on_seed) {
         print('\n' + summary.text());
@@ -328,10 +329,10 @@ int run_file(Request request) {
 Totals run_drawn_seeds(const Request& request) {
     const bool logs = request.log || request.trace;
     const std::uint64_t spare = request.enforce ? request.seeds / kSeedsPerSpare : 0;
-    totem::set_check_handler(on_failed_check);
     Totals totals;
     ProgressLine progress(request.seeds);
-    const auto take = [&](std::uint64_t seed, const Played& played, const Outcome& outcome) {
+    const auto take = [&](std::uint64_t seed, const Scenario&, const SeedResult& result) {
+        const auto& [played, outcome] = result;
         add(totals, outcome, request);
         totals.summary.add(played, outcome);
         add_counts(totals.commands, played.commands);
@@ -345,16 +346,11 @@ Totals run_drawn_seeds(const Request& request) {
         }
         return totals.counted < request.seeds && (!outcome.violation || request.keep_going);
     };
-    run_in_order(request.seeds + spare, logs ? 1 : request.jobs, [&](std::uint64_t run) -> Finish {
-        const std::uint64_t seed = request.first_seed + run;
-        checked_seed() = replay_command(request, seed);
-        Played played;
-        Outcome outcome = play(draw_scenario(request, seed), request.log, request.trace, played);
-        checked_seed().clear();
-        return [&take, seed, played = std::move(played), outcome = std::move(outcome)] {
-            return take(seed, played, outcome);
-        };
-    });
+    const auto scenario_of = [&](std::uint64_t seed) {
+        name_run_for_checks(replay_command(request, seed));
+        return draw_scenario(request, seed);
+    };
+    totals.error = play_seeds(request, request.seeds + spare, scenario_of, take);
     return totals;
 }
 
@@ -418,8 +414,7 @@ std::string replay_command(const Request& request, std::uint64_t seed) {
 }
 
 Outcome run_scenario(const Scenario& scenario, bool log, bool trace) {
-    Played played;
-    return play(scenario, log, trace, played);
+    return play(scenario, log, trace).outcome;
 }
 
 int run_campaign(const Request& request) {
@@ -427,15 +422,18 @@ int run_campaign(const Request& request) {
         return run_file(request);
     }
     print_seed_range(request);
-    const std::clock_t begin = std::clock();
+    const double begin = processor_seconds();
     const Totals totals = run_drawn_seeds(request);
+    if (totals.error) {
+        std::fprintf(stderr, "%s\n", totals.error->c_str());
+    }
     const auto missing = missing_rows(request, totals.coverage);
     const bool too_little = request.enforce && totals.counted < request.seeds;
     if (!request.on_seed) {
         print('\n' + totals.summary.text());
         print_totals(totals);
         if (request.counters) {
-            print_counters(request, totals, std::clock() - begin);
+            print_counters(request, totals, processor_seconds() - begin);
         }
         for (const std::string& row : missing) {
             print("never happened: " + row);
@@ -446,7 +444,8 @@ int run_campaign(const Request& request) {
     }
     const bool holes = request.enforce && !missing.empty();
     const bool checked_enough = judge_shares(request, totals.tally, totals.commands);
-    return conclude(request, totals.violations != 0 || too_little || holes || !checked_enough);
+    return conclude(
+        request, totals.violations != 0 || totals.error || too_little || holes || !checked_enough);
 }
 
 }  // namespace sim

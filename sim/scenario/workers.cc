@@ -17,8 +17,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kFirstDraw{300};
 constexpr std::chrono::milliseconds kDrawEvery{100};
-// Bounds the results that wait in memory for a slow earlier run.
-constexpr std::uint64_t kAheadPerJob = 32;
 
 // The work that is left, and the results that wait for earlier ones.
 class WorkQueue {

@@ -8,6 +8,9 @@
 
 namespace sim {
 
+// Bounds the results that wait in memory for a slow earlier run.
+inline constexpr std::uint64_t kAheadPerJob = 32;
+
 // The processors that this process may use.
 [[nodiscard]] unsigned processors();
 

@@ -1,6 +1,7 @@
 // The parts of the administrator's commands that need no run, or only short ones.
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <numeric>
@@ -16,6 +17,7 @@
 #include "sim/experiment/reason.h"
 #include "sim/network/neighbours.h"
 #include "sim/report/answer.h"
+#include "sim/scenario/worker_processes.h"
 #include "sim/scenario/workers.h"
 #include "tests/sim/scratch_file.h"
 
@@ -250,6 +252,29 @@ TEST(Workers, ResultsComeInOrderAndStopWhenAsked) {
     std::vector<std::uint64_t> expected(500);
     std::iota(expected.begin(), expected.end(), 0U);
     EXPECT_EQ(taken, expected);
+}
+
+TEST(WorkerProcesses, ACrashEndsOnlyItsOwnWork) {
+    const auto work = [](std::uint64_t index) {
+        if (index == 1 || index == 2) {
+            static_cast<void>(std::raise(SIGKILL));
+        } else if (index == 4) {
+            crash_if_worker({"check", "it has failed"});
+        }
+        return index == 5 ? std::string(1'000'000, 'x') : std::to_string(index);
+    };
+    const std::string killed = "crash: the simulator ended with signal 9";
+    const std::vector<std::string> expected{
+        "0", killed, killed, "3", "check: it has failed", std::string(1'000'000, 'x'), "6"};
+    for (const unsigned jobs : {1U, 3U}) {
+        std::vector<std::string> taken;
+        const auto take = [&](std::uint64_t index, const WorkResult& result) {
+            taken.push_back(result ? *result : result.error().kind + ": " + result.error().text);
+            return index < 6;
+        };
+        EXPECT_EQ(run_in_processes(1'000'000, jobs, work, take), std::nullopt);
+        EXPECT_TRUE(taken == expected) << jobs;
+    }
 }
 
 }  // namespace

@@ -4,7 +4,9 @@ import json
 import os
 import pty
 import re
+import signal
 import subprocess
+import time
 import unittest
 
 from simulator import BUILD, PROGRAM, SOURCE, SimulatorTest, conf, with_device
@@ -417,6 +419,32 @@ class Output(SimulatorTest):
                 ("plan --nodes 3 --preflight links.json", "excludes"),
                 ("run --report page.html", "needs a written scenario")):
             self.refused(command, error)
+
+
+class Crashes(SimulatorTest):
+    def crash_a_seed(self, options):
+        """The output of a campaign whose first process gets a fatal signal."""
+        command = [PROGRAM, "run", "--seeds", "8", "--jobs", "1", "--keep-going", *options.split()]
+        with subprocess.Popen(command, cwd=self.directory, stdout=subprocess.PIPE, text=True) as campaign:
+            workers = []
+            while not workers:
+                self.assertIsNone(campaign.poll(), "it has started no process")
+                time.sleep(0.001)
+                with open("/proc/%d/task/%d/children" % (campaign.pid, campaign.pid)) as file:
+                    workers = file.read().split()
+            os.kill(int(workers[0]), signal.SIGKILL)
+            output = campaign.communicate(timeout=3600)[0]
+        self.assertEqual(campaign.returncode, 1, output)
+        return output
+
+    def test_the_campaign_names_the_seed_and_goes_on(self):
+        self.assertRegex(self.crash_a_seed("--nodes 3"), r"(?s)violation: crash  .* signal 9\nreplay: totem-sim run "
+                         r"--nodes 3 --seed \d .*seeds 8, counted \d, violations 1, ")
+
+    def test_the_same_with_a_seed_file_and_json(self):
+        self.write("seed.toml", "nodes = 3\nseconds = 60\nprofile = 'calm'\n")
+        answer = json.loads(self.crash_a_seed("--scenario seed.toml --json"))
+        self.assertEqual((answer["seeds"], [each["property"] for each in answer["violations"]]), (8, ["crash"]))
 
 
 class FreshSeeds(SimulatorTest):

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <string>
 #include <system_error>
+#include <unistd.h>
 
 #include <gtest/gtest.h>
 
@@ -24,13 +25,16 @@ class ScratchDirectory {
     ScratchDirectory(ScratchDirectory&&) = delete;
     ScratchDirectory& operator=(ScratchDirectory&&) = delete;
     ~ScratchDirectory() {
-        std::error_code ignored;
-        std::filesystem::remove_all(path_, ignored);
+        if (::getpid() == owner_) {  // a campaign forks its workers
+            std::error_code ignored;
+            std::filesystem::remove_all(path_, ignored);
+        }
     }
     [[nodiscard]] const std::string& path() const { return path_; }
 
   private:
     std::string path_ = ::testing::TempDir() + "sim-XXXXXX";
+    pid_t owner_ = ::getpid();
 };
 
 // The path for a file that no other run of the tests writes.

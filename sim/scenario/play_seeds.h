@@ -1,0 +1,28 @@
+// Plays the seeds of a campaign, so that one which crashes takes no other with it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "sim/scenario/campaign.h"
+#include "sim/scenario/seed_result.h"
+
+namespace sim {
+
+// `log` and `trace` are as in Request.
+[[nodiscard]] SeedResult play(const Scenario& scenario, bool log, bool trace);
+
+using ScenarioOfSeed = std::function<totem::Result<Scenario, std::string>(std::uint64_t)>;
+// False: no further seed is wanted.
+using TakeSeed = std::function<bool(std::uint64_t, const Scenario&, const SeedResult&)>;
+
+// Plays `count` seeds from the request's first, and gives them to `take` in order. A crash becomes
+// a violation without a checker. A lone seed runs in this process, where a debugger finds it.
+// Returns the error of `scenario_of`, or of the processes.
+[[nodiscard]] std::optional<std::string> play_seeds(const Request& request, std::uint64_t count,
+                                                    const ScenarioOfSeed& scenario_of,
+                                                    const TakeSeed& take);
+
+}  // namespace sim
