@@ -28,7 +28,8 @@ void ConfigConvergence::on(const ConfigLoaded& event) {
 
 void ConfigConvergence::on(const ConfigStep& event) {
     if (event.kind == ConfigStep::Kind::kOverruled) {
-        overrules_rival_ = unconfirmed_rivals_.contains(event.file.edit);
+        const bool torn = event.file.edit != 0 && event.file.listed == 0;
+        overrules_rival_ = torn || unconfirmed_rivals_.contains(event.file.edit);
     } else if (event.kind == ConfigStep::Kind::kWritten) {
         const auto base = unconfirmed_rivals_.find(event.before.edit);
         if (std::exchange(writes_rival_, false)) {

@@ -79,7 +79,7 @@ class ConfigConvergence : public Checker {
     // one. A tree can still hold them when all hosts have moved on.
     std::map<std::uint32_t, std::uint32_t> unconfirmed_rivals_;
     bool writes_rival_ = false;     // the next edit is one
-    bool overrules_rival_ = false;  // the next command replaces one in a tree
+    bool overrules_rival_ = false;  // the next command replaces one in a tree, or a torn file
     bool healed_ = false;
     Instant last_cause_{};
     std::uint32_t commands_ = 0;

@@ -212,7 +212,8 @@ bool ConfigEditor::lacks_majority(std::uint32_t index, const ClusterConfig& shar
     const bool by_half =
         (beside_device || either_of_two(options, shared)) && 2 * votes == shared.node_votes();
     // The removed half of two nodes wins the tie, if it starts before this file is loaded.
-    const bool without_decider = config.listed == mask_of(index) && breaks_ties(options, shared) &&
+    const bool without_decider = config.listed == mask_of(index) && shared.listed != 0 &&
+                                 breaks_ties(options, shared) &&
                                  tie_break_node(options, shared) != index;
     const bool by_low_number =
         expected_by_file(options, writer.stack()->config()) < shared.total() &&
@@ -392,7 +393,9 @@ bool ConfigEditor::start(Instant now, Edit& edit) {
         if (!can_write(on) || (removes && on == edit.node)) {
             continue;
         }
-        return edit.repairs ? start_repair(edit, on) : start_change(now, edit, on);
+        // pvecm refuses a file with errors, which lists nobody here.
+        return config_in(shared_text(on), world_.options).listed == 0 ||
+               (edit.repairs ? start_repair(edit, on) : start_change(now, edit, on));
     }
     return false;
 }

@@ -124,6 +124,10 @@ void Sleepers::on_tick(Instant now) {
 void Sleepers::run(Instant now, const Command& command) {
     const NodeMask self = mask_of(command.on);
     const ClusterConfig file = config_in(editor_->shared_text(command.on), world_.options);
+    if (file.listed == 0) {
+        holder_.reset();  // it has errors, so pvecm refuses
+        return;
+    }
     change::SleepRequest request;
     if (command.sleeper) {
         request.sleeps = id_of(*command.sleeper);

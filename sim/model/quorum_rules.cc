@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include "totem/core/check.h"
+
 namespace sim {
 
 ClusterConfig first_config(const Options& options) {
@@ -43,6 +45,7 @@ std::uint32_t tie_break_node(const Options& options, const ClusterConfig& config
             listed.push_back(id_of(node));
         }
     }
+    TOTEM_CHECK(!listed.empty());
     return totem::raw(options.quorum.tie_breaker.among(listed).value_or(listed.front())) - 1;
 }
 

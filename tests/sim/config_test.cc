@@ -168,7 +168,8 @@ TEST_F(ConfigChecker, ACommandNeedsAReason) {
 }
 
 // Edit 1 has no majority, edit 2 builds on it, and edit 3 does not. All nodes confirm `confirmed`.
-std::string verdict_on_overruling(std::uint32_t confirmed, std::uint32_t in_tree, int commands) {
+std::string verdict_on_overruling(std::uint32_t confirmed, std::uint32_t in_tree, int commands,
+                                  bool torn = false) {
     Findings findings;
     Options options = draw_options(1, 3, 60s, "config-files", Layer::kStack);
     options.sends_config = true;
@@ -188,11 +189,19 @@ std::string verdict_on_overruling(std::uint32_t confirmed, std::uint32_t in_tree
         checker.on(ConfigLoaded{.where = {Instant{1s}, node, 1}, .config = file(confirmed)});
         checker.on(QuorumInput{{Instant{1s}, node, 1}, Kind::kConfirmed, 2});
     }
-    checker.on(ConfigStep{where, ConfigStep::Kind::kOverruled, file(in_tree)});
+    ClusterConfig overruled = file(in_tree);
+    overruled.listed = torn ? 0 : overruled.listed;
+    checker.on(ConfigStep{where, ConfigStep::Kind::kOverruled, overruled});
     for (int command = 0; command < commands; ++command) {
         checker.on(QuorumInput{where, Kind::kRemedy, 1});
     }
     return findings.first().value_or(Violation{}).property;
+}
+
+TEST(ConfigCheckerWithFiles, ATornFileInTheTreeExcusesOneCommand) {
+    EXPECT_EQ(verdict_on_overruling(1, 3, 1, true), "");
+    EXPECT_EQ(verdict_on_overruling(1, 3, 2, true), "K3");
+    EXPECT_EQ(verdict_on_overruling(1, 3, 1, false), "K3");
 }
 
 TEST(ConfigCheckerWithFiles, OnlyAnUnconfirmedRivalInTheTreeExcusesOneCommand) {
