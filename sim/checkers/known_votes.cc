@@ -1,6 +1,7 @@
 #include "sim/checkers/known_votes.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sim/trace/promise_record.h"
 
@@ -46,8 +47,9 @@ void KnownVotes::on(const FaultChanged& event) {
 }
 
 void KnownVotes::on(const ConfigLoaded& event) {
-    votes_.on(event);
     const std::uint32_t node = event.where.node;
+    const ClusterConfig before = votes_.of(node);
+    votes_.on(event);
     const std::uint32_t listed = event.config.total();
     const std::uint32_t stated = std::min(listed, expected_by_file(options_, event.config));
     if (!event.reload) {
@@ -57,6 +59,11 @@ void KnownVotes::on(const ConfigLoaded& event) {
     untidy_ = untidy_ || event.config.expected_in_cmap != 0;
     nodes_[node].set_to.reset();
     command(node, (asked_to_reload_ & mask_of(node)) != 0 ? stated : listed);
+    const bool smaller =
+        nodes_[node].lowers_to || listed < before.total() ||
+        expected_by_file(options_, event.config) < expected_by_file(options_, before);
+    nodes_[node].lowers_to =
+        smaller && nodes_[node].expected > listed ? std::optional(listed) : std::nullopt;
 }
 
 void KnownVotes::on(const QuorumInput& event) {
@@ -68,6 +75,25 @@ void KnownVotes::on(const QuorumInput& event) {
         untidy_ = true;
         node.set_to = event.value;
         node.most = std::max(node.most, event.value);
+    }
+}
+
+// A member's smaller file counts in the ring whose number falls to it, unless the absent nodes may
+// have quorum by the higher one.
+void KnownVotes::follow_smaller_files(const QuorumView& event) {
+    const std::uint32_t index = event.where.node;
+    const ClusterConfig& file = votes_.of(index);
+    Node& node = nodes_[index];
+    const bool absent_majority =
+        2 * votes_.at_most(index, ~event.members) > std::exchange(node.expected, event.expected);
+    for (std::uint32_t member = 0; member < nodes_.size() && !absent_majority; ++member) {
+        if ((event.members & file.listed & mask_of(member)) != 0 &&
+            nodes_[member].lowers_to == event.expected) {
+            command(index, event.expected);
+        }
+    }
+    if (node.lowers_to >= event.expected) {
+        node.lowers_to.reset();
     }
 }
 
@@ -87,6 +113,7 @@ void KnownVotes::on(const QuorumView& event) {
     if (event.synchronising) {
         return;
     }
+    follow_smaller_files(event);
     // Only the node itself shows when votes that were set at run time have reached it.
     const ClusterConfig& file = votes_.of(index);
     if (!node.set_to && event.members == file.listed && event.expected == file.total()) {

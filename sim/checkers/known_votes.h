@@ -3,7 +3,8 @@
 //
 // As on corosync, a node starts with its file's number, and then expects all votes that it has seen
 // in a ring. Only a command lowers that, or a member that knows of fewer. A reload that no
-// administrator has asked for stops at the listed votes. Losing a member lowers nothing.
+// administrator has asked for stops at the listed votes. Losing a member lowers nothing, but a
+// smaller file may take effect only then: it waits for a member with more votes than it lists.
 #pragma once
 
 #include <cstdint>
@@ -42,12 +43,15 @@ class KnownVotes {
     struct Node {
         std::optional<RingId> ring;
         std::uint32_t at_start = 0;
-        std::uint32_t seen = 0;                 // in this ring
-        std::optional<std::uint32_t> set_to{};  // its own votes, until it loads a file
-        std::uint32_t most = 0;                 // that it was given, until all are without them
+        std::uint32_t seen = 0;                    // in this ring
+        std::optional<std::uint32_t> set_to{};     // its own votes, until it loads a file
+        std::uint32_t most = 0;                    // that it was given, until all are without them
+        std::uint32_t expected = 0;                // in its last synchronised view
+        std::optional<std::uint32_t> lowers_to{};  // by a smaller file, which is yet to take effect
     };
 
     void command(std::uint32_t node, std::uint32_t votes);
+    void follow_smaller_files(const QuorumView& event);
 
     Options options_;
     ConfiguredVotes votes_;

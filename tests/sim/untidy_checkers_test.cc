@@ -94,6 +94,32 @@ TEST_F(StaleVotes, ReturnWithAReloadOnlyIfAnAdministratorAsksForIt) {
     EXPECT_EQ(property(), "Q2");
 }
 
+// Node 1 has more votes than the file lists. Node 2 may lower the number in cmap, before node 1
+// goes.
+TEST_F(StaleVotes, InCmapMayWaitForAMemberWithMoreVotesThatIsNoMajority) {
+    const auto verdict = [this](std::uint32_t votes, bool lowered, bool used_before = false) {
+        findings = {};
+        Checker& checker = start(0);
+        checker.on(QuorumInput{at(0), Input::kOwnVotes, votes});
+        form(checker, 0b111, votes + 2);
+        ClusterConfig changed = first_config(options);
+        changed.expected_in_cmap = 1;
+        if (lowered) {
+            checker.on(ConfigLoaded{at(1), changed, true});
+        }
+        if (used_before) {
+            form(checker, 0b110, 3);
+        }
+        form(checker, 0b111, votes + 2);
+        form(checker, 0b110, 3);
+        return property();
+    };
+    EXPECT_EQ(verdict(2, true), "");
+    EXPECT_EQ(verdict(2, false), "Q2");
+    EXPECT_EQ(verdict(2, true, true), "Q2");
+    EXPECT_EQ(verdict(3, true), "Q2");
+}
+
 TEST_F(StaleVotes, InCmapEndWhenAllNodesHaveMet) {
     Checker& checker = start(0);
     ClusterConfig changed = first_config(options);
