@@ -1,10 +1,36 @@
 // Worlds with files: the power cut of all nodes, probes, and what must hold after each heal.
+#include <algorithm>
 #include <chrono>
+#include <map>
 
 #include "sim/model/random.h"
 #include "sim/world/world.h"
 
 namespace sim {
+
+namespace {
+
+// A disk with the files of another cluster has forgotten what it acknowledged in this one, like an
+// emptied disk. If the members of no one cluster suffice, the replica may wait, and must say why.
+bool waits_for_own_cluster(const FileLedger& ledger, std::uint32_t node, NodeMask members,
+                           const cfs::Replica* replica) {
+    if (replica == nullptr || replica->status().obstacle != cfs::Obstacle::kEmptyReplica ||
+        (ledger.replica(node).quorum.listed & ~members) == 0) {
+        return false;
+    }
+    std::map<FileLedger::Ref, NodeMask> clusters;
+    for (std::uint32_t member = 0; member < kNodesMax; ++member) {
+        if ((members & mask_of(member)) != 0) {
+            clusters[ledger.step(ledger.replica(member).durable).first] |= mask_of(member);
+        }
+    }
+    clusters.erase(FileLedger::kRoot);
+    return clusters.size() > 1 && std::ranges::none_of(clusters, [&](const auto& cluster) {
+               return ledger.must_suffice(node, cluster.second);
+           });
+}
+
+}  // namespace
 
 void FilesDone::add(const FilesDone& other) {
     acknowledged += other.acknowledged;
@@ -58,7 +84,9 @@ const SimNode& World::stranger() {
 bool World::should_write(std::uint32_t node, NodeMask members) const {
     const StackMachine* const stack = nodes_[node]->stack();
     return stack != nullptr && stack->votes().ballot().quorate() &&
-           recorder_.files().must_suffice(node, members) && !recorder_.files().undecided(members);
+           recorder_.files().must_suffice(node, members) && !recorder_.files().undecided(members) &&
+           !waits_for_own_cluster(recorder_.files(), node, members,
+                                  nodes_[node]->files()->replica());
 }
 
 void World::probe_files() {
