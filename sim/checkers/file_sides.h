@@ -44,6 +44,7 @@ class FileSides : public Checker {
         bool paused = false;        // or its clock has jumped, which may have ended its service
         NodeMask ever_members = 0;  // also of those that the other members had been in
         bool outlasted = false;     // one of these has been missing from a later epoch
+        bool holds = false;         // it has been cut off in the last of them, and holds its writes
     };
     struct Node {
         Run run;

@@ -126,6 +126,47 @@ TEST(FileSides, TheHighestVersionDoesNotYieldToNodesThatHaveJustStarted) {
     }
 }
 
+// Nodes 0 and 1 write once, and node 0 is cut off. It meets node 2, which has written more alone.
+std::string verdict_for_cut_off_node(bool holds, bool refuses, bool restarted) {
+    PartedCluster h;
+    const auto lose_quorum = [&h](bool holding) {
+        cfs::Status status;
+        status.obstacle = cfs::Obstacle::kNoQuorum;
+        status.holding = holding;
+        h.publish(FileStatus{FileTale::at(0), &status});
+    };
+    h.write(0);
+    h.report(0, cfs::Obstacle::kNone, {id_of(0), id_of(1), id_of(2)});
+    h.write(0, 0b011);
+    if (restarted) {
+        h.crash(0);
+        h.start(0);
+    }
+    if (holds) {
+        lose_quorum(true);
+    }
+    if (refuses) {
+        lose_quorum(false);
+    }
+    h.alone(2, 2, [&] {
+        for (int i = 0; i < 3; ++i) {
+            h.write(2, 0b100);
+        }
+    });
+    h.report(0, cfs::Obstacle::kExchange, {id_of(0), id_of(2)});
+    h.open(3, 0b101);
+    EXPECT_EQ(h.property(), "");
+    h.adopt(2, h.place(0), 0b101);
+    return h.property();
+}
+
+TEST(FileSides, ANodeThatStillHoldsItsWritesIsInService) {
+    EXPECT_EQ(verdict_for_cut_off_node(true, false, false), "");
+    EXPECT_EQ(verdict_for_cut_off_node(true, true, false), "S27");
+    EXPECT_EQ(verdict_for_cut_off_node(true, false, true), "S27");
+    EXPECT_EQ(verdict_for_cut_off_node(false, false, false), "S27");
+}
+
 // Whether it is too long that a node is read-only for `lasts` seconds, while it passes a token on
 // once in each `rotation`.
 bool is_worse_than_pmxcfs(bool quorate, int lasts, int rotation = 1, bool messages_pass = true) {
