@@ -57,7 +57,24 @@ std::string worse(const config::LoadResult& wanted, const config::LoadResult& pr
     return text;
 }
 
+// Such as a mistyped address. What is wrong with both files, such as a missing key, is no reason to
+// prefer one.
+bool fails_host_checks(const config::LoadResult& present, const config::LoadResult& wanted,
+                       const CopyTarget& to) {
+    return present.config && !problems_in(present, to).empty() && problems_in(wanted, to).empty();
+}
+
 }  // namespace
+
+bool needs_repair(const CopyTarget& to, std::string_view text) {
+    const auto there = totem::process::read_file(to.path);
+    if (!there) {
+        return true;
+    }
+    const auto present = totem::host::parse_on_host(*there, to.path, to.root);
+    const auto wanted = totem::host::parse_on_host(text, "corosync.conf", to.root);
+    return !present.config || (*there != text && fails_host_checks(present, wanted, to));
+}
 
 ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     const std::string& path = to.path;
@@ -73,8 +90,10 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     const std::uint64_t fresh = config_version_of(wanted).value_or(0);
     using Action = InstallVerdict::Action;
     const auto host = there ? std::optional<std::string_view>(*there) : std::nullopt;
-    auto [action, why, committed] = decide_install(
-        {text, host, to.last_copy, to.members, to.repair_only, to.committed}, wanted, present);
+    const bool fails = to.repair_only && host != text && fails_host_checks(present, wanted, to);
+    auto [action, why, committed] =
+        decide_install({text, host, to.last_copy, to.members, to.repair_only, to.committed, fails},
+                       wanted, present);
     if (action == Action::kKeep || action == Action::kFound) {
         return {.version = version, .problem = {}, .found = action == Action::kFound};
     }
@@ -98,6 +117,10 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     wrong =
         !wrong.empty() ? wrong : totem::host::replace_config_file(path, text, "cfsd", to.disk_wait);
     const bool replaced = wrong.empty();
+    if (replaced && there && to.repair_only) {
+        wrong = path + " was invalid, and was updated to config_version " + std::to_string(fresh) +
+                ". The invalid file is kept as " + totem::host::backup_path(path, "cfsd");
+    }
     return {.version = replaced ? fresh : version,
             .replaced = replaced,
             .problem = std::move(wrong),

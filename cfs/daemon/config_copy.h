@@ -19,7 +19,7 @@ namespace cfs {
 struct ConfigCopied {
     std::uint64_t version = 0;  // that the host's file has now
     bool replaced = false;
-    std::string problem;   // one line; empty: all is well
+    std::string problem;   // one line; empty: all is well. An invalid file is one, even if replaced
     bool retry = false;    // the problem may pass by itself, such as a name that does not resolve
     bool found = false;    // the host had this very text
     bool leaving = false;  // the cluster goes on without this node
@@ -39,6 +39,10 @@ struct CopyTarget {
     // How long a sync is waited for; absent: until it ends. totemd syncs what it confirms.
     std::optional<totem::Duration> disk_wait = {};
 };
+
+// Whether the host's file is missing or invalid, as `repair_only` means it. If the file differs
+// from `text`, this blocks as long as the resolver does.
+[[nodiscard]] bool needs_repair(const CopyTarget& to, std::string_view text);
 
 // Replaces the host's file if `text` is newer. Any other text that differs from it is a problem.
 // Blocks as long as the disk and the resolver do.

@@ -1,10 +1,7 @@
 #include "cfs/daemon/ring_start.h"
 
-#include <string>
-
+#include "cfs/daemon/config_copy.h"
 #include "totem/host/boot.h"
-#include "totem/host/history.h"
-#include "totem/process/read_file.h"
 
 namespace cfs {
 
@@ -17,9 +14,7 @@ bool host_config_awaits_repair(const CommandLine& line, const TreeView& tree) {
     if (!shared || shared->is_directory() || shared->content.size() == 0) {
         return false;
     }
-    const std::string path = line.corosync_conf();
-    const auto host = totem::process::read_file(path);
-    return !host || !totem::host::parse_on_host(*host, path, line.root).config;
+    return needs_repair({line.corosync_conf(), line.root}, text_of(*shared));
 }
 
 }  // namespace cfs

@@ -55,7 +55,8 @@ class OneNode(Boots, booted_machines.BootedTest):
         self.assertLessEqual(self.seconds(1, "cfsd", "ActiveEnter"), self.seconds(1, "corosync", "InactiveExit"))
 
     def test_an_invalid_file_is_replaced_before_the_ring_daemon_reads_it(self):
-        for mistake in ": >%s", "sed -i '0,/}/s///' %s", "rm %s":
+        typos = "sed -i 's/nodeid: 1/nodeid: l/' %s", "sed -i 's/ring0_addr: .*/&x/' %s"
+        for mistake in ": >%s", "sed -i '0,/}/s///' %s", "rm %s", *typos:
             with self.subTest(mistake):
                 self.lab.shell(1, mistake % CONF)
                 self.boot()

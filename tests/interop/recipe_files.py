@@ -90,6 +90,12 @@ ROWS = [
         [off(2, 3), expected(1, 1), work(1), sh(1, "rm %s %s" % (SHARED, HOST)), reboot(1)],
         heals=True, mixed=()),
 
+    # A host's file gets a typo, and keeps its version. In the end, the cluster needs that node's vote.
+    *(Row("mistyped_%s_in_host_file" % name, THREE,
+          [work(2), edit(1, HOST, typo, raise_version=0), reboot(1), writable(1), off(3)], heals=True, mixed=(2,))
+      for name, typo in (("value", replace("secauth: on", "secauth: onn")),
+                         ("address", replace(r"10\.99\.0\.1\n", "10.99.0..1\n")))),
+
     # Nodes are reinstalled.
     Row("stock_machine_replaces_first_of_pair", PAIR,
         [off(1), work(2), reinstall(1, stock=True), copy(2, 1), boot(1)],

@@ -151,7 +151,7 @@ InstallVerdict decide_install(const InstallFacts& facts, const config::LoadResul
     using Action = InstallVerdict::Action;
     const std::uint64_t version = config_version_of(present).value_or(0);
     const std::uint64_t fresh = config_version_of(wanted).value_or(0);
-    if (facts.repair_only && present.config) {
+    if (facts.repair_only && present.config && !facts.fails_host_checks) {
         return {facts.host == facts.tree ? Action::kFound : Action::kKeep};
     }
     if (wanted.draft && fresh == 0) {
@@ -165,7 +165,9 @@ InstallVerdict decide_install(const InstallFacts& facts, const config::LoadResul
     }
     // The host may have copied a file that was still being written.
     const bool is_copy = facts.host == facts.last_copy || facts.tree.starts_with(*facts.host);
-    if (wanted.draft && (fresh < version || (fresh == version && !is_copy))) {
+    // An edit by hand stays, unless the ring daemon could start only with the tree's file.
+    const bool may_replace = is_copy || (facts.repair_only && wanted.config);
+    if (wanted.draft && (fresh < version || (fresh == version && !may_replace))) {
         return {Action::kRefuse, "its totem.config_version must be above " +
                                      std::to_string(version) +
                                      ". pvecm config apply FILE raises it"};

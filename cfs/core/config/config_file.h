@@ -39,6 +39,8 @@ struct InstallFacts {
     // The tree is not known to be the cluster's: it replaces only a missing or invalid file.
     bool repair_only = false;
     bool regular = false;  // Status::commits_config holds for the tree's epoch
+    // The host's file parses, but the host's own checks refuse it, and pass the tree's.
+    bool fails_host_checks = false;
 };
 struct InstallVerdict {
     enum class Action : std::uint8_t {
