@@ -64,14 +64,15 @@ bool agrees_beside_device(Context& context, const Values& values,
                                     "switched off, or has it run 'pvecm leave'?"});
 }
 
-// A node is often removed only to be installed again. Scripts expect no question here either.
+// A node is often removed only to be installed again, and one that joins through Proxmox's web
+// interface would lack the device's vote. So the device resumes only if a person agrees.
 bool keeps_device_paused(Context& context, const Values& values) {
-    if (values.flag("yes") || context.caller.kind != dialog::Caller::Kind::kTerminal) {
-        return false;
-    }
     const auto nodes = nodes_of_resumed_device(context);
     if (!nodes) {
         return false;
+    }
+    if (values.flag("yes") || context.caller.kind != dialog::Caller::Kind::kTerminal) {
+        return true;
     }
     const std::string question =
         "The QDevice is paused. With its vote, the " + std::to_string(*nodes) +

@@ -59,7 +59,8 @@ class DeviceSettings(ThirdVoteTest):
         changes.start_arbiter(self.lab, self.arbiter)
         self.assertIn("stays paused", self.pvecm(2, "qdevice", "setup", self.lab.address(self.arbiter), "-force"))
         self.assert_device_is_paused([1, 2, 3])
-        self.delnode(3, 1)
+        self.delnode_leaves_device_paused(3, 1)
+        self.pvecm(1, "qdevice", "repair")
         self.assert_device_votes([1, 2])
         self.add(3, 1, "-force")
         self.lose(3, [1, 2])
@@ -76,7 +77,8 @@ class DeviceSettings(ThirdVoteTest):
         self.power_off(self.arbiter)
         self.lab.shell(self.arbiter, "rm -r /etc/corosync/qnetd/nssdb")
         changes.start_arbiter(self.lab, self.arbiter)
-        advice = re.search(r"pvecm (qdevice setup .*)\nThe QDevice stays paused", self.delnode(3, 1))
+        self.delnode_leaves_device_paused(3, 1)
+        advice = re.search(r"pvecm (qdevice setup .*)\nThe QDevice stays paused", self.refused(1, "qdevice", "repair"))
         self.assert_device_is_paused([1, 2])
         self.pvecm(1, *advice.group(1).split())
         self.assert_device_votes([1, 2])
@@ -201,7 +203,8 @@ class DeviceSettings(ThirdVoteTest):
         for node in 1, 2:
             self.lab.shell(node, "rm -r /etc/corosync/qdevice")
         self.assertIn("is paused", self.add(3, 1))
-        self.assertIn("votes for all", self.delnode(1, 2))
+        self.delnode_leaves_device_paused(1, 2)
+        self.assertIn("votes for all", self.pvecm(2, "qdevice", "repair"))
         self.wait_votes([2, 3], 3, 3)
 
     def test_repair_gives_a_survivor_its_quorum_back(self):

@@ -378,7 +378,8 @@ class Cluster(move_cluster.MoveTest):
         self.assert_device([1, 2], votes=True)
 
         for node, command, nodes, votes in ((3, ["add", lab.address(1), *lab.links(3)], [1, 2, 3], False),
-                                            (2, ["delnode", "node1"], [2, 3], True)):
+                                            (2, ["delnode", "node1"], [2, 3], False),
+                                            (2, ["qdevice", "repair"], [2, 3], True)):
             lab.pvecm(node, *command)
             self.assert_device(nodes, votes)
             for each in nodes:

@@ -79,6 +79,10 @@ class ThirdVoteTest(sides_lab.SidesTest):
     def delnode(self, node: int, member: int, *words: str) -> str:
         return self.pvecm(member, "delnode", "node%d" % node, *words)
 
+    def delnode_leaves_device_paused(self, node: int, member: int, *words: str) -> None:
+        self.assertIn("The QDevice stays paused. To resume it, run: pvecm qdevice repair\n",
+                      self.delnode(node, member, *words))
+
     def lose(self, node: int, rest: Sequence[int]) -> None:
         """The node's power fails, and the rest go on writing."""
         self.power_off(node)

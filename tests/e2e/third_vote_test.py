@@ -157,7 +157,12 @@ class GrowAndShrink(DeviceTest):
         self.add(3, 1)
         self.assert_device_is_paused([1, 2, 3])
         self.assert_healthy([1, 2, 3])
-        self.delnode(1, 2)
+        self.delnode_leaves_device_paused(1, 2, "-yes")
+        self.assert_device_is_paused([2, 3])
+        for node in 2, 3:
+            wait_for("the warning on node%d" % node, lambda: re.search(
+                "device is paused.*pvecm qdevice repair", self.lab.attempt(node, "pvecm", "health")[1]), 60)
+        self.pvecm(2, "qdevice", "repair")
         self.assert_device_votes([2, 3])
         self.assert_healthy([2, 3])
         check_writes()
@@ -179,14 +184,15 @@ class GrowAndShrink(DeviceTest):
         self.power_off(self.arbiter)
         self.lose(1, [2, 3])
 
-    def test_delnode_names_repair_if_qnetd_is_off(self):
+    def test_the_device_is_not_resumed_while_qnetd_is_off(self):
         self.grow()
         check_writes = self.run_ha(2)
         self.power_off(self.arbiter)
         self.lose(1, [2, 3])
-        self.assertRegex(self.delnode(1, 2), "(?s)gone for good, run: pvecm qdevice remove.*pvecm qdevice repair")
+        self.delnode_leaves_device_paused(1, 2)
+        self.assertRegex(self.refused(3, "qdevice", "repair"),
+                         "(?s)gone for good, run: pvecm qdevice remove.*pvecm qdevice repair")
         self.wait_votes([2, 3], 2, 2)
-        self.refused(3, "qdevice", "repair")
         changes.start_arbiter(self.lab, self.arbiter)
         wait_for("the advice", lambda: "pvecm qdevice repair" in self.explained(3), 60)
         self.pvecm(3, "qdevice", "repair")
@@ -426,6 +432,8 @@ class Scripts(DeviceTest):
         self.script(2, "qdevice repair")
         self.lose(4, [2, 3])
         self.script(2, "delnode node4", stdin="exec </dev/null; ")
+        self.assert_device_is_paused([2, 3])
+        self.script(2, "qdevice repair")
         self.lose(3, [2])
         # The input may be the rest of the script.
         self.assertEqual(self.lab.succeed(2, "bash", "-e", typed="pvecm delnode node3 >&2\necho next\n"), "next\n")

@@ -2,9 +2,9 @@
 
 from recipe_lab import QNETD
 from recipe_steps import (FOUR, HOST, PAIR, SHARED, THREE, TWO, Layout, Row, boot, boot_late, by_stack, copy, cut,
-                          delnode, edit, expected, mend, off, option, pause, reboot, reload, replace, restart, scribble,
-                          settle, sh, shut_down, step, votes, with_node, without, without_device, without_node, work,
-                          writable)
+                          delnode, edit, expected, mend, off, option, pause, reboot, reinstall, reload, replace, restart,
+                          scribble, settle, sh, shut_down, step, votes, with_node, without, without_device,
+                          without_node, work, writable)
 
 
 def rescues(name, layout, others, rescue, ways=("later", "together", "first", "port_late"), **marks):
@@ -118,6 +118,10 @@ ROWS = [
     Row("node_joins_half_of_pair", Layout(2, device="ffsplit", spare=1),
         [cut([2], [1, 3]), work(1), edit(1, SHARED, with_node(3)), copy(1, 3), boot(3), mend(), pause(60),
          by_stack([], off(2))], heals=True),
+    # A former pair has three nodes, so its device is paused. Node 3 is installed again, and joins in that way.
+    Row("third_node_beside_paused_device_is_replaced", Layout(3, device="ffsplit", changes=(without("model"),)),
+        [off(3), delnode(1, 3), reinstall(3), edit(1, SHARED, with_node(3)), copy(1, 3), boot(3), writable(3),
+         work(2, 3), shut_down(1)], heals=True),
 
     # Expected votes and reloads.
     Row("expected_votes_written_while_node_is_away", FOUR,
