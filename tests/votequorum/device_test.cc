@@ -189,6 +189,9 @@ TEST_F(DeviceTest, AHostCanGiveUpTheQuorumThatItsVoteGives) {
     EXPECT_TRUE(node.quorate());
     node.votes.set_former_votes(votequorum::FormerVotes::absent(), node.out);
     EXPECT_FALSE(node.quorate());
+    ASSERT_EQ(node.votes.cancel_wait_for_all(node.out), votequorum::Outcome::kSent);
+    cluster.settle(ids({1}));
+    EXPECT_FALSE(node.quorate());
     node.votes.set_former_votes(std::nullopt, node.out);
     EXPECT_TRUE(node.quorate());
 }

@@ -131,6 +131,19 @@ TEST_F(TieBreakerTest, APeersWordGivesNoQuorumToTheOtherHalf) {
     EXPECT_FALSE(ballot.quorate());
 }
 
+TEST_F(TieBreakerTest, ARecordFromBeforeHigherExpectedVotesGivesNoQuorumBack) {
+    start(4, {Kind::kLowest});
+    EXPECT_TRUE(cluster.quorate({1, 2, 3, 4}));
+    EXPECT_TRUE(cluster.quorate({1, 2}));
+    votequorum::Ballot ballot = cluster.at(1).votes.ballot();
+    ballot.set_expected(6);
+    ballot.decide(votequorum::Ballot::Gain::kAllowed);
+    ASSERT_FALSE(ballot.quorate());
+    ballot.learn({totem::NodeId{2}, 2, 4, votequorum::kFlagQuorate});
+    ballot.decide(votequorum::Ballot::Gain::kAllowed);
+    EXPECT_FALSE(ballot.quorate());
+}
+
 TEST_F(TieBreakerTest, TwoNodeIsOutOfForceBesideIt) {
     cluster.start_all(2, {.two_node = true, .tie_breaker = {Kind::kLowest}});
     EXPECT_TRUE(cluster.quorate({1, 2}));

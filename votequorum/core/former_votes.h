@@ -27,13 +27,15 @@ class FormerVotes {
     // `quorate` are the members (ascending) that have quorum now, if any.
     FormerVotes(Table table, std::vector<totem::NodeId> quorate)
         : table_(std::move(table)), quorate_(std::move(quorate)) {
-        if (table_ == absent()) {
+        if (are_absent()) {
             on_quorum_lost();
         }
     }
 
     // Votes that no node has. They also end a quorum that the members have now.
     [[nodiscard]] static Table absent() { return {{totem::kNoNode, 1}}; }
+
+    [[nodiscard]] bool are_absent() const { return table_ == absent(); }
 
     void on_quorum_lost() { quorate_.clear(); }
 
