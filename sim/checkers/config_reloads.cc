@@ -74,7 +74,8 @@ void ConfigReloads::on(const QuorumInput& event) {
 void ConfigReloads::on(const QuorumView& event) {
     Node& node = nodes_[event.where.node];
     const QuorumView before = std::exchange(node.view, event);
-    overridden_.on(event, node.file.listed);
+    // Members with other files do not end a lowered number, even if all nodes have met.
+    overridden_.on(event, event.expected < node.file.total() ? ~NodeMask{0} : node.file.listed);
     Ring& ring = rings_[event.node_ring];
     if (before.node_ring != event.node_ring) {
         add_file(ring, node.file);

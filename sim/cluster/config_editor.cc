@@ -406,6 +406,7 @@ void ConfigEditor::judge(Instant now, Run& run, const change::Action& action) co
     }
     PlanTruth now_true = truth(run.on, run.origin, run.target);
     now_true.off = run.off;
+    now_true.in_tree = config_in(shared_text(run.on), world_.options).listed;
     now_true.was_overridden = run.overridden = run.overridden || now_true.overridden;
     if (const char* const wrong = wrong_decision(action, now_true)) {
         world_.recorder.report({"planner", "K5", wrong, {now, run.on, run.life}});

@@ -29,7 +29,7 @@ const char* wrong_new_votes(const PlanTruth& truth) {
         2 * to.votes_of(voters & ~truth.behind) < to.node_votes()) {
         return "wrote a file by which the synced replicas cannot write";
     }
-    if ((to.listed & ~from.listed) != 0 && truth.outdated != 0) {
+    if ((to.listed & ~from.listed & ~truth.in_tree) != 0 && truth.outdated != 0) {
         return "listed a node before all members ran the last change";
     }
     const bool durable = 2 * from.votes_of(truth.stored) > from.node_votes() ||

@@ -20,6 +20,7 @@ struct PlanTruth {
     bool half_suffices = false;   // by two_node or a tie-breaker
     bool epoch_open = true;       // a regular one with the votes of `from`, if there is a cfsd
     NodeMask off = 0;             // by the word of an administrator who removes the device
+    NodeMask in_tree = 0;         // listed there, maybe by a file that the members do not run yet
 };
 
 // Each returns what is wrong, or null.

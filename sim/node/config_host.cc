@@ -230,6 +230,7 @@ void ConfigHost::set_former_votes(const std::optional<votequorum::FormerVotes::T
 
 void ConfigHost::install(rejoin::Fetched file) {
     fetched_ = std::move(file);
+    on_disk_at_fetch_ = on_disk_at_load_;
     plan(now_ + std::chrono::milliseconds{5}, Due::kInstall);
 }
 
@@ -260,7 +261,7 @@ void ConfigHost::step(Instant now, rejoin::Effects effects) {
 std::optional<HostCommand> ConfigHost::finish_install(Instant now) {
     using Outcome = rejoin::Executor::Outcome;
     const rejoin::HostFile present{on_disk_, config_in(on_disk_, world_.options).version,
-                                   on_disk_ != on_disk_at_load_};
+                                   on_disk_ != on_disk_at_fetch_};
     const rejoin::Installation how = rejoin::plan_installation(present, fetched_);
     const bool keep = how == rejoin::Installation::kKeep;
     const ClusterConfig before = config_in(on_disk_, world_.options);

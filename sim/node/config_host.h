@@ -120,6 +120,7 @@ class ConfigHost final : private reconfig::rejoin::Executor::Host {
     Instant now_{};  // of the present step
     std::string running_;
     std::string on_disk_at_load_;
+    std::string on_disk_at_fetch_;  // the same when `fetched_` was handed over, as in totemd
     std::optional<std::string> in_memory_;  // stands in for `on_disk_` until that changes
     std::map<Record, std::string> unwritten_;
     reconfig::rejoin::Fetched fetched_;  // the last one to be installed

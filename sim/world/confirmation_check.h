@@ -32,8 +32,15 @@ class ConfirmationCheck : public Checker {
     void on(const Started& event) override {
         nodes_[event.where.node].confirmed.reset();
         nodes_[event.where.node].view = {};
+        nodes_[event.where.node].had_own_quorum = false;
     }
-    void on(const QuorumView& event) override { nodes_[event.where.node].view = event; }
+    void on(const QuorumView& event) override {
+        Node& node = nodes_[event.where.node];
+        const bool unaided = !node.loaded.empty() && event.expected >= node.loaded.back().total();
+        const bool kept = node.had_own_quorum && event.node_ring == node.view.node_ring;
+        node.had_own_quorum = event.quorate && !event.synchronising && (unaided || kept);
+        node.view = event;
+    }
     void on(const ConfigLoaded& event) override {
         Node& node = nodes_[event.where.node];
         if (event.reload && node.view.quorate && !node.loaded.empty()) {
@@ -42,11 +49,12 @@ class ConfirmationCheck : public Checker {
             // A low number in the file or in cmap is no override to the node.
             const std::uint32_t stated =
                 base.expected_in_cmap != 0 ? base.expected_in_cmap : expected_votes_;
-            if (node.view.expected >= base.total() || 2 * votes > base.total() ||
-                (stated != 0 && 2 * votes > stated)) {
+            if (node.view.expected >= base.total() || node.had_own_quorum ||
+                2 * votes > base.total() || (stated != 0 && 2 * votes > stated)) {
                 loaded_in_majority_.insert(event.config.identity());
             }
         }
+        node.had_own_quorum = node.had_own_quorum && node.loaded.back().same_votes(event.config);
         node.loaded.push_back(event.config);
         read_disks();
     }
@@ -82,6 +90,7 @@ class ConfirmationCheck : public Checker {
   private:
     struct Node {
         QuorumView view;
+        bool had_own_quorum = false;  // in this ring and by these votes, before any override
         std::vector<ClusterConfig> loaded;
         // The last of them that it has confirmed. The record of that may not outlast a restart.
         std::optional<std::size_t> confirmed;
