@@ -19,8 +19,8 @@ class OwnFile {
     // The ring has lacked quorum for so long that HA has reset its nodes.
     void on_long_loss() noexcept { before_loss_.clear(); }
     // The file of `donor` is about to replace the running one. Returns whether that discards an
-    // edit.
-    [[nodiscard]] bool yield_to(const Standing& donor);
+    // edit, as the last resort always may.
+    [[nodiscard]] bool yield_to(const Standing& donor, bool last_resort);
 
     [[nodiscard]] const Standing& standing() const noexcept { return own_; }
     [[nodiscard]] const Origin& origin() const noexcept { return origin_; }
@@ -51,7 +51,7 @@ class OwnFile {
     Confirmed running_;  // the record that the running file would get
     // The file before the running one, if this node has not seen it confirmed. Others may have.
     std::optional<Confirmed> predecessor_;
-    // A file with a higher version, whose fork began before the running one.
+    // A file with a higher version, that builds on one before the running one.
     FileId rival_;
     bool loaded_in_majority_ = false;  // see Candidate
     bool had_majority_ = false;        // since the start

@@ -37,6 +37,10 @@ void ConfigConvergence::on(const ConfigStep& event) {
         } else if (base != unconfirmed_rivals_.end()) {
             unconfirmed_rivals_[event.file.edit] = base->second;
         }
+    } else if (event.kind == ConfigStep::Kind::kFetched && event.saved &&
+               !event.file.same_votes(event.before) && healed_ &&
+               ++edits_undone_ <= nodes_.size()) {
+        looks_in_vain_ = 0;  // the last resort has acted in place of a command
     }
 }
 

@@ -84,6 +84,7 @@ class ConfigConvergence : public Checker {
     Instant last_cause_{};
     std::uint32_t commands_ = 0;
     std::uint32_t looks_in_vain_ = 0;  // since the last command
+    std::uint32_t edits_undone_ = 0;   // by a fetch of other votes, after the last fault
 };
 
 }  // namespace sim

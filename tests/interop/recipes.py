@@ -15,13 +15,15 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
 import recipe_files  # noqa: E402
+import recipe_hosts  # noqa: E402
 import recipe_public  # noqa: E402
 import recipe_votes  # noqa: E402
 from recipe_judge import MIXED, RECORDED, THIS, judge, record, recordings  # noqa: E402
 from recipe_lab import Lab  # noqa: E402
 from recipe_steps import perform  # noqa: E402
 
-TABLES = {"votes": recipe_votes.ROWS, "files": recipe_files.ROWS, "public": recipe_public.ROWS}
+TABLES = {"votes": recipe_votes.ROWS, "hosts": recipe_hosts.ROWS, "files": recipe_files.ROWS,
+          "public": recipe_public.ROWS}
 
 
 def play(row, stack, wants_logs):

@@ -78,15 +78,33 @@ void Account::account_rescues() {
             (edits_only_votes(*this, node) || continues_rescue(node)) &&
             !cores_->is_draft(at(node).core)) {
             state_.drafts = without(state_.drafts, bit(file(node).edit));
-            state_.rescues |= site().sleeps ? bit(file(node).edit) : 0U;
+            state_.rescues |= bit(file(node).edit);
         }
     }
 }
 
-// A majority has had it by hand, so it is no longer one host's edit, nor one from outside.
-void Account::account_repeated_edit(unsigned node, FileNo number) {
-    state_.drafts = without(state_.drafts, bit(cores_->file(number).edit));
-    state_.witnesses = has(state_.service, node) ? Mask{0} : state_.witnesses;
+void Account::account_fetch(unsigned node, const Fetch& fetch) {
+    const unsigned donor = fetch.donor;
+    const FileNo number = at(donor).file;
+    const bool repeated = is_repeated_edit(*this, node, donor);
+    expect_safe(!has_draft(donor) || repeated || fetch.last_resort, "a draft travels");
+    expect_safe(fetch.saves || cores_->descends(number, at(node).file) ||
+                    is_twin_of(*cores_, at(node).file, number),
+                "an edit is replaced without a copy");
+    const bool gives_way =
+        fetch.last_resort && (quorum(donor) == Quorum::kMajority || at(node).file != state_.lawful);
+    expect_safe(quorum(node) != Quorum::kMajority || has(at(node).ring, donor) ||
+                    (has(state_.restored, node) && is_keeper(node)) || repeated || gives_way ||
+                    may_yield(*this, node, donor) || may_be_overruled(*this, node, donor),
+                "a majority takes a file from outside");
+    if (quorum(donor) == Quorum::kMajority) {
+        state_.overridden = without(state_.overridden, bit(node));
+    }
+    // Such a draft is no longer one host's edit, nor one from outside.
+    if (repeated || (fetch.last_resort && has_draft(donor))) {
+        state_.drafts = without(state_.drafts, bit(cores_->file(number).edit));
+        state_.witnesses = has(state_.service, node) ? Mask{0} : state_.witnesses;
+    }
 }
 
 void Account::account(unsigned node) {

@@ -30,7 +30,7 @@ class Account : public Situation {
     void account_device(unsigned node);
     [[nodiscard]] bool continues_rescue(unsigned node) const;
     void account_rescues();
-    void account_repeated_edit(unsigned node, FileNo number);
+    void account_fetch(unsigned node, const Fetch& fetch);
     void account(unsigned node);
     void check_service();
     [[nodiscard]] bool brings_up_to_date(Mask ring, unsigned other) const;

@@ -95,10 +95,10 @@ void expect_allowed(const Site& site, const std::string& story, unsigned edits =
     EXPECT_EQ(result.states, std::ranges::count(story, ';') + 2) << "a move was not played";
 }
 
-TEST(LongStories, ADraftOnAForcedFileEndsNoOverride) {
+TEST(LongStories, ADraftOnAForcedFileMeetsANodeWithoutQuorum) {
     expect_allowed({},
                    "cut off 1; override on 1; edit own votes on 1; cut off 2; stop 1; "
-                   "edit the entry of 2 on 1 by hand; override on 3");
+                   "edit the entry of 2 on 1 by hand; heal");
 }
 TEST(LongStories, AnOutdatedNodeJoinsBesideAnOverride) {
     expect_allowed({.sealed = false},
@@ -113,7 +113,7 @@ TEST(LongStories, ANewNodeEditsTheFileThatAddedIt) {
 TEST(LongStories, AHalfConfirmsTheFileThatAddsANode) {
     expect_allowed({.spare = true, .device = Device::kFfsplit},
                    "cut off 2; edit an option on 1; add 3 on 1; heal; stop 1; "
-                   "edit the entry of the device on 1 by hand; override on 1",
+                   "edit the entry of the device on 1 by hand",
                    3);
 }
 TEST(LongStories, AFurtherEditOfARescueIsForced) {

@@ -63,7 +63,7 @@ struct State {
     Mask voted_for = 0;       // by the device
     // Only set with a device: the last common file of two rival ones that have met in a ring.
     FileNo branch = 0;
-    // By File::edit: those that a lone node has forced by hand. Only set where nodes sleep.
+    // By File::edit: those that a lone node has forced by hand.
     std::uint32_t rescues = 0;
 
     friend bool operator==(const State&, const State&) = default;

@@ -138,11 +138,11 @@ TEST_F(TwoRings, OneMemberOfTheLastReleaseKeepsThemApart) {
     expect_a_command();
 }
 
-TEST_F(TwoRings, SoDoesANodeThatIsAMajorityAloneByTheOlderFile) {
+TEST_F(TwoRings, ANodeThatHasWorkedAsAMajorityAloneKeepsItsVotes) {
     take_votes_from_3();
     heal();
-    expect_a_command();
-    EXPECT_EQ(problem(1).remedy, (Remedy{Action::kCopy, NodeId{1}, NodeId{3}}));
+    expect_all_run(heavy_3(2));
+    EXPECT_TRUE(hosts[1].fetched.at(0).replaces_rival);
 }
 
 TEST_F(TwoRings, IfThatNodeWasDownTheCommandDropsItsFiles) {
@@ -267,23 +267,20 @@ TEST_F(InTurn, AlsoAfterARebootAndWithoutQuorum) {
     EXPECT_EQ(version(3), 2U);
 }
 
-TEST_F(InTurn, AMajorityTakesNoOtherTextWithThoseVotes) {
+TEST_F(InTurn, AlsoIfTheTextsDiffer) {
     edit_3_and_2(untidy(heavy_3(2)));
-    EXPECT_EQ(version(3), 1U);
-    hosts[1].core.reset();
-    ring({3}, Quorum::kNone);
-    run(6s);
     EXPECT_EQ(core(3).setup().text, untidy(heavy_3(2)).text);
 }
 
-TEST_F(InTurn, AnotherEditWithThatVersionStaysADraft) {
+TEST_F(InTurn, AnotherEditWithThatVersionIsUndoneToo) {
     rejoin::Setup other = file(2, {1, 2, 3}, "two votes");
     other.nodes.front().votes = 2;
     edit_3_and_2(other);
     ring({1, 3}, Quorum::kNone);
     run(6s);
     EXPECT_EQ(version(3), 1U);
-    EXPECT_EQ(problem(2).kind, Kind::kRival);
+    EXPECT_EQ(version(2), 1U);
+    EXPECT_EQ(core(2).origin().replaced, 2U);
 }
 
 TEST_F(InTurn, ARingWithoutASealKeepsItsFile) {
@@ -315,9 +312,9 @@ TEST_F(InTurn, TwoOfFiveNodesAreTooFew) {
     ring({1, 3, 4, 5}, Quorum::kMajority);
     run(6s);
     EXPECT_EQ(version(1), 2U);
+    EXPECT_EQ(version(2), 2U) << "it has lost its edit too, and tells the others";
     start(3, edited);
-    ring({2, 3}, Quorum::kNone);
-    ring({1, 4, 5}, Quorum::kMajority);
+    ring({1, 2, 4, 5}, Quorum::kMajority);
     run(6s);
     EXPECT_EQ(version(1), 3U);
 }

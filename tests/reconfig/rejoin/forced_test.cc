@@ -54,7 +54,8 @@ TEST_F(Forced, AnEditOfOptionsTravelsAlsoAfterARestartWithoutQuorum) {
     EXPECT_EQ(version(2), 2U);
 }
 
-TEST_F(Forced, AFormerMajorityWaitsAsLongAsItHearsThatRing) {
+TEST_F(Forced, AFormerMajorityWaitsAsLongAsItHearsThatRingOfAnOlderRelease) {
+    on_last_release = 3;
     cut_3();
     only_3_survives();
     load({3}, file(2, {1, 2, 3, 4}));
@@ -154,6 +155,28 @@ TEST_F(Forced, AnEditOnANodeThatHasOnlyRunAForcedFileIsSaved) {
     ring({1, 4}, Quorum::kOverride);
     run(4s);
     EXPECT_TRUE(hosts[4].fetched.at(0).replaces_rival);
+}
+
+TEST_F(Forced, AFileThatANewNodeHasNeverSeenConfirmedIsSaved) {
+    const Ids all{1, 2, 3, 4};
+    load({1, 2, 3}, file(3, all));
+    run(1s);
+    start(4, file(2, all, "by hand"));
+    run(4s);
+    EXPECT_TRUE(hosts[4].fetched.at(0).replaces_rival);
+}
+
+TEST_F(Forced, AConfirmedFileIsSavedIfItsSuccessorHasMissedIt) {
+    change_without_3(file(2));
+    const rejoin::Setup draft = file(3, {1, 2, 3}, "by hand");
+    start(3, draft);
+    hosts[3].installs = false;
+    run(1s);
+    start(2, draft);  // the administrator copies it
+    ring({1, 2, 3}, Quorum::kMajority);
+    run(40s);
+    EXPECT_EQ(version(1), 3U);
+    EXPECT_TRUE(hosts[1].fetched.at(0).replaces_rival);
 }
 
 TEST_F(Forced, AnOlderFileThatWasPutThereIsSaved) {

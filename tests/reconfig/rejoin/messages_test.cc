@@ -89,6 +89,20 @@ TEST(RejoinMessages, TellOfTheContestAfterAllElse) {
     }
 }
 
+// Release 0.12.0 takes it for trailing bytes.
+TEST(RejoinMessages, TellOfALostEditAfterTheContest) {
+    Message message = with_devices(Contest::kOpen).at(1);
+    const auto older = encode(message);
+    auto& sent = std::get<Status>(message.body).standing;
+    Standing told = sent.value_or(Standing{});
+    told.lost_edit = 0x0102030405060709;
+    sent = told;
+    const auto bytes = encode(message);
+    EXPECT_TRUE(std::ranges::equal(std::span(bytes).first(older.size()), older));
+    EXPECT_EQ(decode(bytes), message);
+    EXPECT_EQ(decode(std::span(bytes).first(bytes.size() - 1)), decode(older));
+}
+
 TEST(RejoinMessages, SurviveEncodingAndTrailingBytes) {
     for (const Message& message : with_devices(Contest::kOpen)) {
         auto bytes = encode(message);

@@ -88,7 +88,8 @@ TEST_F(Rejoin, WithoutCfsdAHigherFileStaysAndIsReported) {
     EXPECT_EQ(problem(3).kind, Kind::kDiffers);
 }
 
-TEST_F(Rejoin, OtherVotesUnderAnOverrideStayOutUntilTheNamedCommand) {
+TEST_F(Rejoin, BesideAnOlderReleaseOtherVotesUnderAnOverrideStayOutUntilTheNamedCommand) {
+    on_last_release = 3;
     cut_3(Quorum::kOverride);
     load({3}, file(2, {2, 3}));
     cut = 0;
@@ -432,9 +433,12 @@ TEST_F(Rejoin, ANodeThatHasNeverConfirmedAFileBringsNoOtherVotesToAMajority) {
     edited.nodes.back().votes = 2;
     start(3, edited);
     cut = 0;
-    run(5s);
+    run(2s);
     EXPECT_FALSE(merge(1, 3));
-    EXPECT_EQ(problem(3).remedy.action, Action::kCopy);
+    run(3s);
+    EXPECT_EQ(version(3), 1U);
+    EXPECT_TRUE(hosts[3].fetched.at(0).replaces_rival);
+    EXPECT_TRUE(hosts[1].fetched.empty());
 }
 
 // With a quorum device, each half of a cluster can confirm a file in its turn.

@@ -88,7 +88,9 @@ TEST_F(InterruptedChange, GoesOnFromTheOnlyHostThatHasTheFile) {
 TEST_F(InterruptedChange, IsNotAnEditByHand) {
     restart(file(1), votes_of_3(2, 2));
     EXPECT_EQ(version(1), 1U);
-    EXPECT_FALSE(merge(1, 3));
+    run(5s);
+    EXPECT_EQ(version(1), 1U);
+    EXPECT_EQ(version(3), 1U);
 }
 
 TEST_F(InterruptedChange, ReachesMembers) {
