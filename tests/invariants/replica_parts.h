@@ -120,14 +120,15 @@ struct Parts {
     DurableVersion durable;
     Storage storage{context, publisher, epoch};
     WriteHold hold{context, group, epoch};
-    Callers callers{context, storage, publisher, epoch, hold};
+    DiskWatch disks{context};
+    Callers callers{context, storage, publisher, epoch, hold, disks};
     CatchUp catch_up{context, storage, callers};
     Service service{context};
     Exchange exchange{context, group, storage, service, epoch};
     AutomaticOverride automatic{context, group, storage, exchange};
     Proposer proposer{context, group, storage, exchange, automatic};
     Acceptor acceptor{context, group, storage, exchange, catch_up};
-    Ordering ordering{context, storage, publisher, callers, catch_up};
+    Ordering ordering{context, storage, publisher, callers, catch_up, exchange.formats()};
     StepInvariants invariants{{&epoch, &group, &exchange, &proposer, &storage, &publisher, &durable,
                                &callers, &acceptor, &ordering, &automatic}};
 };
