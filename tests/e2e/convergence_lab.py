@@ -27,8 +27,9 @@ nodelist {
 """
 NODE = "  node {\n    name: node#\n    nodeid: #\n    quorum_votes: 1\n    ring0_addr: 10.99.0.#\n  }\n"
 
-# An edit, as a script for sed.
+# Edits, as scripts for sed.
 OTHER_TOKEN = "s/token: 1000/token: 1500/"
+WITHOUT = "/  node {/{N;/node[%s]/{N;N;N;N;d}}"
 
 
 def with_version(text, version):
@@ -86,6 +87,23 @@ class Convergence(machines.MachinesTest):
                        "mv corosync.conf.new corosync.conf" % (script, version))
         self.wait_value(node, "totem.config_version", version)
         return self.file(node)
+
+    def explained(self, node, pattern):
+        def explain():
+            return " ".join(self.lab.attempt(node, "pvecm", "explain")[1].split("\nRecent changes")[0].split())
+        try:
+            wait_for(pattern, lambda: re.search(pattern, explain()), 40)
+        except AssertionError:
+            self.assertRegex(explain(), pattern)
+        return explain()
+
+    def edit_host(self, node, script, version=2):
+        self.lab.run(node, "sed", "-i", "%s; s/config_version:.*/config_version: %d/" % (script, version), CONF)
+        return self.file(node)
+
+    def restart_ring(self, node):
+        self.lab.stop_daemons(node, ["totemd"])
+        self.lab.start_daemons(node, ["totemd"])
 
     def cut_node_3(self, majority):
         self.lab.lab("partition", ",".join(str(n) for n in self.lab.nodes() if n != 3), "3")

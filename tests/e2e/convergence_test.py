@@ -11,7 +11,6 @@ from convergence_lab import OTHER_TOKEN, with_version
 from harness import wait_for
 from machines import CONF, SHARED_CONF
 
-APPLY = "run on node ([12]): (pvecm config apply %s)" % CONF
 
 # An edit, as a script for sed.
 TWO_VOTES = "/nodeid: %d$/,/}/s/quorum_votes: 1/quorum_votes: 2/"
@@ -141,20 +140,11 @@ class RivalEdit(convergence_lab.Convergence):
         lab = self.lab
         with self.undisturbed(new_rings=0):
             lab.lab("heal")
-            # libknet passes nothing between two nodes unless each lists the other.
-            unheard = self.transport == "knet" and "node1" not in rival
-            for node in (2, 3) if unheard else (1, 2, 3):
+            for node in (1, 2, 3):
                 lab.wait_log(node, re.compile(command), 30)
         self.assertEqual(lab.members(3)[2], (3,))
         self.assertEqual([version_of(self.file(1)), self.file(3)], [1, rival])
         return re.search(command, lab.log(3))
-
-    def apply_chooses_the_majority(self, rival, named):
-        kept = self.file(1)
-        with self.undisturbed(new_rings=1):
-            self.lab.shell(int(named.group(1)), named.group(2))
-            self.converge([1, 2, 3], above(rival, kept))
-        self.assert_saved(rival)
 
     def test_the_majority_adds_a_node(self):
         self.split(spare=1)
@@ -199,10 +189,11 @@ class RivalEdit(convergence_lab.Convergence):
     def test_only_the_rival_removes_a_node(self):
         lab = self.split()
         rival, text = self.remove_node_1(), self.file(1)
-        named = self.stays_out(rival, APPLY)
-        self.reboot(2)
-        self.converge([1, 2], text)
-        self.apply_chooses_the_majority(rival, named)
+        with self.undisturbed(new_rings=1):
+            lab.shell(1, "echo kept >/etc/pve/kept")
+            lab.lab("heal")
+            self.converge([1, 2, 3], above(rival, text))
+        self.assert_saved(rival)
         self.assertIn("node1", lab.pvecm(3, "nodes"))
 
     @harness.long_only

@@ -2,40 +2,18 @@
 """What returning nodes make of a corosync.conf that was forced under an override, or edited on one host."""
 
 import os
-import re
 import unittest
 
-import convergence_lab
 import harness
 from changes import version_of
-from convergence_lab import OTHER_TOKEN, with_version
-from harness import long_only, wait_for
+from convergence_lab import OTHER_TOKEN, WITHOUT, Convergence, with_version
+from harness import long_only
 from machines import CONF, KEY
 
 THREE_VOTES = "/nodeid: %d$/,/}/s/quorum_votes: 1/quorum_votes: 3/"
-WITHOUT = "/  node {/{N;/node[%s]/{N;N;N;N;d}}"
 
 
-class Cluster(convergence_lab.Convergence):
-    def explained(self, node, pattern):
-        def explain():
-            return " ".join(self.lab.attempt(node, "pvecm", "explain")[1].split("\nRecent changes")[0].split())
-        try:
-            wait_for(pattern, lambda: re.search(pattern, explain()), 40)
-        except AssertionError:
-            self.assertRegex(explain(), pattern)
-        return explain()
-
-    def edit_host(self, node, script, version=2):
-        self.lab.run(node, "sed", "-i", "%s; s/config_version:.*/config_version: %d/" % (script, version), CONF)
-        return self.file(node)
-
-    def restart_ring(self, node):
-        self.lab.stop_daemons(node, ["totemd"])
-        self.lab.start_daemons(node, ["totemd"])
-
-
-class ForcedFile(Cluster):
+class ForcedFile(Convergence):
     def survive_on_3(self):
         for node in (1, 2):
             self.lab.stop_daemons(node)
@@ -67,8 +45,19 @@ class ForcedFile(Cluster):
         self.converge([1, 2, 3, 4], text)
 
     @long_only
-    def test_a_former_majority_waits_for_the_command(self):
+    def test_a_former_majority_needs_no_command(self):
         lab = self.start(3)
+        self.cut_node_3([1, 2])
+        text = self.survive_on_3()
+        for node in (1, 2):
+            lab.start_daemons(node)
+        # Node 3 gives way. Only it has written, so its tree then brings the edit back.
+        self.wait_file(3, text, CONF + ".rival-2")
+        self.converge([1, 2, 3], text)
+
+    @long_only
+    def test_without_secauth_a_former_majority_waits_for_the_command(self):
+        lab = self.start(3, secauth="off")
         self.cut_node_3([1, 2])
         text = self.survive_on_3()
         for node in (1, 2):
@@ -81,8 +70,21 @@ class ForcedFile(Cluster):
         self.converge([1, 2, 3], text)
 
     @long_only
-    def test_two_quorate_sides_are_critical(self):
+    def test_a_working_majority_undoes_the_removal_of_a_member(self):
         lab = self.start(3)
+        text = self.file(1)
+        self.cut_node_3([1, 2])
+        lab.write(1, "/etc/pve/work", "kept")
+        self.override(3)
+        edited = self.edit(3, THREE_VOTES % 3 + ";" + WITHOUT % "2")
+        lab.lab("heal")
+        self.wait_file(3, edited, CONF + ".rival-2")
+        self.wait_file(3, "kept", "/etc/pve/work")
+        self.converge([1, 2, 3], with_version(text, 3))
+
+    @long_only
+    def test_without_secauth_two_quorate_sides_are_critical(self):
+        lab = self.start(3, secauth="off")
         self.cut_node_3([1, 2])
         self.override(3)
         self.edit(3, THREE_VOTES % 3 + ";" + WITHOUT % "2")
@@ -124,7 +126,7 @@ class ForcedFileOnKnet(ForcedFile):
 
 
 @long_only
-class EditByHand(Cluster):
+class EditByHand(Convergence):
     def cold_start_with(self, script):
         lab = self.start(3)
         for node in (1, 2, 3):
@@ -195,7 +197,7 @@ class EditByHand(Cluster):
 
 
 @long_only
-class Upgrade(Cluster):
+class Upgrade(Convergence):
     def test_the_state_directories_of_78ee305(self):
         self.lab = lab = self.machines(3)
         for node in (1, 2, 3):

@@ -4,7 +4,7 @@
 import re
 import unittest
 
-import forced_config_test
+from convergence_lab import WITHOUT, Convergence
 from harness import long_only
 from machines import CONF
 
@@ -12,7 +12,7 @@ TWO_VOTES = "/nodeid: 1$/,/}/s/quorum_votes: 1/quorum_votes: 2/"
 COPY = CONF + ".rival-2"
 
 
-class OneHost(forced_config_test.Cluster):
+class OneHost(Convergence):
     def assert_undone(self, nodes, text, edited):
         self.wait_file(1, edited, COPY)
         self.converge(nodes, text)
@@ -21,7 +21,7 @@ class OneHost(forced_config_test.Cluster):
     def test_votes_that_are_raised_and_reloaded(self):
         lab = self.start(3)
         text, edited = self.file(1), self.edit_host(1, TWO_VOTES)
-        lab.run(1, "totemctl", "cfg", "-R")
+        lab.succeed(1, "totemctl", "cfg", "-R")
         self.wait_value(1, "totem.config_version", 2)
         self.assert_undone([1, 2, 3], text, edited)
         self.assertEqual(lab.attempt(1, "pvecm", "health")[0], 1)
@@ -38,7 +38,7 @@ class OneHost(forced_config_test.Cluster):
     def test_a_restart_before_the_raised_votes_are_undone(self):
         lab = self.start(3)
         text, edited = self.file(1), self.edit_host(1, TWO_VOTES)
-        lab.run(1, "totemctl", "cfg", "-R")
+        lab.succeed(1, "totemctl", "cfg", "-R")
         self.wait_value(1, "totem.config_version", 2)
         self.restart_ring(1)
         self.assert_undone([1, 2, 3], text, edited)
@@ -47,7 +47,7 @@ class OneHost(forced_config_test.Cluster):
         lab = self.start(3)
         lab.stop_daemons(3, signal="KILL")
         lab.wait_members([1, 2], 20)
-        text, edited = self.file(1), self.edit_host(1, forced_config_test.WITHOUT % "3")
+        text, edited = self.file(1), self.edit_host(1, WITHOUT % "3")
         self.restart_ring(1)
         self.assert_undone([1, 2], text, edited)
         lab.start_daemons(3)

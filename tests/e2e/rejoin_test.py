@@ -152,13 +152,13 @@ class Rejoin(harness.LabTest):
         self.joins(self.conf(2), [1, 3])
 
     @harness.long_only
-    def test_an_edit_of_the_nodes_under_an_override_is_copied_by_hand(self):
+    def test_an_edit_of_the_nodes_under_an_override_is_undone_without_quorum(self):
         self.edit_under_an_override((1, 2, 3, 4))
         self.lab.wait_members([1], 15, quorate=False)  # a quorate ring's file would be fetched
         self.lab.start(2)
-        for node in (1, 2):
-            self.lab.wait_log(node, "run on node 2: scp root@10.99.0.1:%s %s && systemctl restart" % (CONF, CONF), 30)
-        self.assertEqual(self.file(2), self.conf(1))
+        self.lab.wait_members([1, 2], 30)
+        self.assertEqual([self.file(1), self.file(2), self.file(1, ".rival-2")],
+                         [self.conf(1), self.conf(1), self.conf(2, (1, 2, 3, 4))])
 
     @harness.long_only
     def test_a_member_whose_file_was_not_replaced(self):
