@@ -6,7 +6,6 @@ namespace cfs::replication {
 
 namespace {
 
-constexpr std::uint64_t kEpochsPerRingNumber = 1000;
 // Above all that totemd accepts. It leaves room for further epochs, whatever corosync reports.
 constexpr std::uint64_t kRingNumberMax = std::uint64_t{1} << 48U;
 

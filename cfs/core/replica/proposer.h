@@ -12,6 +12,9 @@
 
 namespace cfs::replication {
 
+// With files_follow_quorum, the epochs of a ring are numbered from this multiple of its number.
+inline constexpr std::uint64_t kEpochsPerRingNumber = 1000;
+
 class Proposer {
   public:
     Proposer(Context& context, const Group& group, const Storage& storage, Exchange& exchange,

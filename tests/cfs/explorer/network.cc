@@ -157,7 +157,8 @@ void Network::form_ring(NodeSet ring, bool has_device) {
     });
     for_each(ring, [&](Machine& machine, Membership& member) {
         const bool has_seen_all = two_node && (member.has_seen_all || ring == configuration_.all());
-        const Membership before = std::exchange(member, {ring, has_device, false, has_seen_all});
+        const Membership before =
+            std::exchange(member, {ring, has_device, false, has_seen_all, ring_number_});
         machine.step(view_of(machine.node()));
         if (before.overridden) {
             machine.step(votes_of(machine.node()));

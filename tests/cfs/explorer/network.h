@@ -19,6 +19,7 @@ class Network {
         bool has_device = false;
         bool overridden = false;  // until the ring changes
         bool has_seen_all = false;
+        std::uint64_t ring_number = 0;
     };
 
     explicit Network(const Configuration& configuration);

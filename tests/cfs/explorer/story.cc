@@ -306,6 +306,8 @@ Fingerprints Story::take_fingerprints() {
         print.add({member.ring, member.has_device, member.overridden, member.has_seen_all});
         if (machine.is_on()) {
             print.add(machine.disk_without_backlog());
+            print.add_ring_number(network_.configuration().files_follow_quorum ? member.ring_number
+                                                                               : 0);
         }
     }
     // Every story has the same snapshots, but it matters which disks still share their names.
