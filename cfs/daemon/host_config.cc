@@ -96,6 +96,7 @@ void HostConfig::repair(const TreeView& tree) {
 
 void HostConfig::on_status(Instant now, bool in_sync, const std::vector<NodeId>& members) {
     timer_.set_in_sync(in_sync);
+    timer_.set_members(now, members);
     {
         const std::lock_guard lock(shared_->mutex);
         shared_->members = members;

@@ -32,6 +32,7 @@ void TreeConfig::reset() { life_ = {}; }
 
 void TreeConfig::see(Instant now, const cfs::TreeView& tree, const cfs::Status& status) {
     life_.timer.set_in_sync(status.in_sync);
+    life_.timer.set_members(now, status.members);
     life_.timer.look(now, tree, id_of(node_), false);
     const cfs::EntryRef file = tree.child(cfs::kRootInode, kConfigName);
     if (const cfs::Digest content = file ? file->content.digest() : cfs::Digest{};

@@ -73,6 +73,40 @@ TEST_F(ConfigInTree, TheReloadNamesTheRingThatWroteTheFile) {
     }
 }
 
+// The host's file was that of the tree, or an edit by hand on top of it.
+TEST_F(ConfigInTree, AFileIsCopiedAgainIfItOutlastsAMergeForWhichTheHostWentBack) {
+    timer().set_members(Instant{1s}, {NodeId{1}});
+    timer().on_running(3);
+    append(Instant{1s}, "totem {}", true);
+    ASSERT_TRUE(timer().take_copy(Instant{1s}));
+    timer().on_running(0);
+    timer().on_running(1);
+    EXPECT_FALSE(timer().copy_at()) << "it would keep the rings apart";
+
+    timer().set_in_sync(false);
+    timer().set_members(Instant{5s}, {NodeId{1}, NodeId{3}});
+    EXPECT_FALSE(timer().copy_at());
+    timer().set_in_sync(true);
+    EXPECT_EQ(timer().take_copy(Instant{6s}), "totem {}");
+    timer().on_replaced(Instant{6s}, 2);
+    EXPECT_EQ(timer().reload_at(), Instant{12s}) << "the new member copies it too";
+
+    timer().on_running(2);
+    timer().on_running(1);
+    EXPECT_FALSE(timer().copy_at()) << "only once for these members";
+}
+
+TEST_F(ConfigInTree, ANewMemberAloneCausesNoSecondCopy) {
+    timer().on_running(1);
+    append(Instant{1s}, "totem {}", true);
+    ASSERT_TRUE(timer().take_copy(Instant{1s}));
+    timer().set_members(Instant{5s}, {NodeId{1}, NodeId{3}});
+    for (const std::uint64_t version : {2U, 0U, 2U}) {
+        timer().on_running(version);
+        EXPECT_FALSE(timer().copy_at());
+    }
+}
+
 TEST_F(ConfigInTree, ANodeThatRemovesItselfHasTimeToStopBeforeTheReload) {
     append(Instant{1s}, "totem {}", true);
     timer().on_replaced(Instant{1s}, 2, true);

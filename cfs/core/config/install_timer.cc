@@ -37,9 +37,28 @@ void InstallTimer::look(Instant now, const TreeView& tree, NodeId self, bool ren
     mine_ = entry && !first && entry->writer == self;
     tree_written_in_ = in_sync_ && !first ? ring_ : 0;
     taken_ = false;
-    waiting_ = entry && entry->content.size() != 0 ? entry : nullptr;
+    file_ = entry && entry->content.size() != 0 ? entry : nullptr;
     const bool complete = first || renamed;
-    copy_at_ = waiting_ ? std::optional(complete ? now : now + kUnchangedFor) : std::nullopt;
+    copy_at_ = file_ ? std::optional(complete ? now : now + kUnchangedFor) : std::nullopt;
+}
+
+void InstallTimer::set_members(Instant now, const std::vector<NodeId>& members) {
+    if (members != members_) {
+        members_ = members;
+        members_since_ = now;
+    }
+}
+
+// Before the merge, a second copy would only undo what the ring daemon has done.
+std::optional<Instant> InstallTimer::copy_at() const {
+    if (!in_sync_ || changed_in_ > durable_) {
+        return std::nullopt;
+    }
+    const bool went_back = running_version_ != 0 && running_version_ < highest_running_;
+    if (taken_ && went_back && !std::ranges::includes(taken_with_, members_)) {
+        return members_since_ + kUnchangedFor;
+    }
+    return copy_at_;
 }
 
 std::optional<std::string> InstallTimer::take_copy(Instant now) {
@@ -47,8 +66,11 @@ std::optional<std::string> InstallTimer::take_copy(Instant now) {
         return std::nullopt;
     }
     copy_at_.reset();
+    mine_ = mine_ && !taken_;  // the others take a merged tree's file no sooner than this node
     taken_ = true;
-    return text_of(*std::exchange(waiting_, nullptr));
+    taken_with_ = members_;
+    highest_running_ = running_version_;
+    return text_of(*file_);
 }
 
 void InstallTimer::on_replaced(Instant now, std::uint64_t version, bool leaving) {
@@ -71,6 +93,7 @@ void InstallTimer::on_found(Instant now, std::uint64_t version) {
 
 void InstallTimer::on_running(std::uint64_t version) {
     running_version_ = version;
+    highest_running_ = std::max(highest_running_, version);
     if (running_version_ >= host_version_ && !same_version_) {
         reload_at_.reset();
     }

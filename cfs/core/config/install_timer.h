@@ -7,11 +7,15 @@
 // change asks for the reload once the others have had a second to write theirs. Any other node asks
 // if its ring daemon still runs an old version some seconds later. So does the first, if the tree
 // has another file by then that it does not copy.
+//
+// The ring daemon may give up the host's file for an older one, in order to join other nodes. If
+// this tree outlasts that merge, those nodes install its file, so this one must look at it again.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cfs/core/tree/tree_view.h"
 #include "totem/core/types.h"
@@ -27,6 +31,8 @@ class InstallTimer {
     void look(Instant now, const TreeView& tree, NodeId self, bool renamed);
     // Status::in_sync of the replica.
     void set_in_sync(bool in_sync) noexcept { in_sync_ = in_sync; }
+    // Status::members, likewise.
+    void set_members(Instant now, const std::vector<NodeId>& members);
     // Replica::durable_version(), after each step and before look().
     void set_durable(std::uint64_t version) noexcept { durable_ = version; }
     // Member::ring_number(), likewise.
@@ -48,9 +54,7 @@ class InstallTimer {
     // The text to copy, if that is due.
     [[nodiscard]] std::optional<std::string> take_copy(Instant now);
     [[nodiscard]] bool take_reload(Instant now);
-    [[nodiscard]] std::optional<Instant> copy_at() const {
-        return in_sync_ && changed_in_ <= durable_ ? copy_at_ : std::nullopt;
-    }
+    [[nodiscard]] std::optional<Instant> copy_at() const;
     [[nodiscard]] std::optional<Instant> reload_at() const noexcept { return reload_at_; }
     // The ring that wrote the host's file. 0 if this replica has only caught up with it.
     [[nodiscard]] std::uint64_t written_in() const noexcept { return host_written_in_; }
@@ -68,9 +72,13 @@ class InstallTimer {
     std::uint64_t seen_version_ = 0;  // of the tree's entry
     Digest seen_content_;             // two histories may give the entry the same version
     bool mine_ = false;               // this node made the change
-    EntryRef waiting_;                // the tree's file; set exactly when `copy_at_` is
+    EntryRef file_;                   // the tree's, unless it is empty
     std::optional<Instant> copy_at_;
     bool taken_ = false;
+    std::vector<NodeId> members_;
+    Instant members_since_{};
+    std::vector<NodeId> taken_with_;     // the members when a text was taken last
+    std::uint64_t highest_running_ = 0;  // version of the ring daemon since then
 
     std::uint64_t host_version_ = 0;  // config_version of the host's file, once it was replaced
     std::uint64_t running_version_ = 0;
