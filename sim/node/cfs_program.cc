@@ -1,9 +1,7 @@
 #include "sim/node/cfs_program.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
-#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -15,6 +13,7 @@
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "sim/node/invariant_report.h"
+#include "sim/node/kernel_cache.h"
 #include "sim/trace/promise_record.h"
 #include "totem/client/cluster_watch.h"
 #include "totem/core/check.h"
@@ -28,29 +27,6 @@ namespace client = totem::client;
 FilePlace last_of(const cfs::State& state) {
     const auto& records = state.history().records();
     return records.empty() ? FilePlace{} : FilePlace{records.back().position, state.digest()};
-}
-
-// Whether a kernel that was told of `told` has forgotten what it had of `change`. Where a name came
-// or went it forgets the directory's attributes too.
-bool forgotten(const cfs::Changed& change, const std::vector<cfs::Changed>& told) {
-    using Name = std::pair<cfs::Inode, std::string_view>;
-    const auto names = [](const cfs::Changed& each) {
-        return std::array<Name, 2>{Name{each.parent_before, each.name_before},
-                                   Name{each.parent_after, each.name_after}};
-    };
-    const auto names_inode = [&](const cfs::Changed& each) {
-        const auto [before, after] = names(each);
-        const bool in_it = before.first == change.inode || after.first == change.inode;
-        return each.inode == change.inode || (in_it && before != after);
-    };
-    const auto name_told = [&](const Name& name) {
-        return name.second.empty() || std::ranges::any_of(told, [&](const cfs::Changed& each) {
-                   return std::ranges::count(names(each), name) != 0;
-               });
-    };
-    const auto [before, after] = names(change);
-    return std::ranges::any_of(told, names_inode) &&
-           (before == after || (name_told(before) && name_told(after)));
 }
 
 }  // namespace

@@ -16,6 +16,8 @@ TEST(Replica, TheEpochAndItsOperations) {
         {"ordered more than was received", [](Parts& p) { ++p.at(kOpen).turns().ordered_; }},
         {"an operation is durable that is not ordered",
          [](Parts& p) { ++p.at(kReceived).turns().durable_; }},
+        {"an operation is on the disks that is not durable",
+         [](Parts& p) { ++p.at(kOrdered).turns().on_disks_; }},
         {"the buffer does not end with the last operation",
          [](Parts& p) { ++p.at(kReceived).turns().received_; }},
         {"an operation was received before the epoch opened",

@@ -2,7 +2,6 @@
 // to read it by the node that changed it.
 #include "cfs/daemon/host_config.h"
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -12,6 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "cfs/core/tree/state.h"
+#include "tests/cfs/daemon/host_file.h"
 #include "totem/process/read_file.h"
 
 namespace {
@@ -39,38 +39,23 @@ TEST(ConfigVersion, IsTheOneOfTheSectionTotem) {
     EXPECT_EQ(cfs::config_version_of(""), std::nullopt);
 }
 
-class HostConfigTest : public ::testing::Test {
+class HostConfigTest : public cfs::test::HostFileTest {
   protected:
+    void TearDown() override {
+        host_.reset();
+        HostFileTest::TearDown();
+    }
     HostConfigTest() {
-        std::string name = "/tmp/host-config-XXXXXX";
-        directory_ = ::mkdtemp(name.data());
-        path_ = directory_ + "/corosync.conf";
-        host_ = std::make_unique<HostConfig>(
-            path_, [this](HostConfig::Written written) { written_.set_value(std::move(written)); });
+        host_ = std::make_unique<HostConfig>(path(), [this](HostConfig::Written written) {
+            written_.set_value(std::move(written));
+        });
         host_->on_durable(1000);
         host_->on_status(now, true, {NodeId{1}});
     }
-    ~HostConfigTest() override {
-        host_.reset();
-        std::filesystem::remove_all(directory_);
-    }
 
-    static std::string conf(int version, const std::string& more = "") {
-        return "totem {\n  version: 2\n  transport: udpu\n  secauth: off\n"
-               "  cluster_name: testcl\n  config_version: " +
-               std::to_string(version) +
-               "\n}\nnodelist {\n  node {\n    nodeid: 1\n    ring0_addr: 10.81.0.11\n  }\n}\n"
-               "quorum {\n  provider: corosync_votequorum\n}\n" +
-               more;
-    }
-    std::string former() const {
-        const auto text = totem::process::read_file(path_ + ".cfsd-old");
-        return text ? *text : "none";
-    }
     std::ptrdiff_t files() const {
-        return std::distance(std::filesystem::directory_iterator(directory_), {});
+        return std::distance(std::filesystem::directory_iterator(directory()), {});
     }
-    void on_host(const std::string& text) const { std::ofstream(path_) << text; }
     // The tree gets this text, written by `writer`; what came of it.
     HostConfig::Written in_tree(const std::string& text, std::uint32_t writer) {
         const cfs::OperationId id{NodeId{writer}, cfs::Life{1}, ++number_};
@@ -94,17 +79,12 @@ class HostConfigTest : public ::testing::Test {
         host_->on_written(now, written);
         return written;
     }
-    std::string file() const {
-        const auto text = totem::process::read_file(path_);
-        return text ? *text : "none";
-    }
     std::vector<client::Action> wake() {
         std::vector<client::Action> actions;
         host_->wake(now, actions);
         return actions;
     }
 
-    std::string directory_, path_;
     std::promise<HostConfig::Written> written_;
     std::unique_ptr<HostConfig> host_;
     cfs::State state_;
@@ -119,19 +99,19 @@ TEST_F(HostConfigTest, ReadsTwoNetworksWithoutTransportAsTotemdDoes) {
         "totem {\nversion: 2\ncluster_name: testcl\nconfig_version: 6\nsecauth: on\n"
         "rrp_mode: passive\n}\nquorum {\nprovider: corosync_votequorum\n}\n"
         "nodelist {\nnode {\nnodeid: 1\nring0_addr: 10.81.0.11\nring1_addr: 10.82.0.11\n}\n}\n";
-    std::ofstream(directory_ + "/authkey") << std::string(256, 'k');
-    ::chmod((directory_ + "/authkey").c_str(), 0400);
+    std::ofstream(directory() + "/authkey") << std::string(256, 'k');
+    ::chmod((directory() + "/authkey").c_str(), 0400);
     on_host(conf(5));
-    EXPECT_TRUE(cfs::copy_config({path_, directory_}, old_style).replaced);
+    EXPECT_TRUE(cfs::copy_config({path(), directory()}, old_style).replaced);
     on_host(conf(5));
-    std::filesystem::create_directories(directory_ + "/var/lib/corosync");
-    std::ofstream(directory_ + "/var/lib/corosync/ringid_1") << std::string(8, '\0');
+    std::filesystem::create_directories(directory() + "/var/lib/corosync");
+    std::ofstream(directory() + "/var/lib/corosync/ringid_1") << std::string(8, '\0');
     std::string large_id = old_style;
     large_id.replace(large_id.find("nodeid: 1"), 9, "nodeid: 70000");
-    EXPECT_NE(cfs::copy_config({path_, directory_}, large_id).problem.find("Knet requires"),
+    EXPECT_NE(cfs::copy_config({path(), directory()}, large_id).problem.find("Knet requires"),
               std::string::npos);
     EXPECT_EQ(file(), conf(5));
-    EXPECT_TRUE(cfs::copy_config({path_, directory_}, old_style).replaced);
+    EXPECT_TRUE(cfs::copy_config({path(), directory()}, old_style).replaced);
 }
 
 TEST_F(HostConfigTest, OnlyANewerOneReplaces) {
@@ -140,7 +120,7 @@ TEST_F(HostConfigTest, OnlyANewerOneReplaces) {
     for (const std::string& other : {conf(4)}) {
         const auto kept = in_tree(other, 2);
         EXPECT_FALSE(kept.replaced);
-        EXPECT_EQ(kept.problem, "corosync.conf in the tree is not used, " + path_ +
+        EXPECT_EQ(kept.problem, "corosync.conf in the tree is not used, " + path() +
                                     " stays as it is: its totem.config_version must be above 5"
                                     ". pvecm config apply FILE raises it");
     }
@@ -151,7 +131,7 @@ TEST_F(HostConfigTest, OnlyANewerOneReplaces) {
     EXPECT_EQ(written.version, 6U);
     EXPECT_EQ(file(), conf(6));
     struct stat status {};
-    ASSERT_EQ(::stat(path_.c_str(), &status), 0);
+    ASSERT_EQ(::stat(path().c_str(), &status), 0);
     EXPECT_EQ(status.st_mode & 0777U, 0644U);
     EXPECT_EQ(files(), 2) << "it and the former one";
 }
@@ -198,7 +178,7 @@ TEST_F(HostConfigTest, ABrokenOneReplacesNothing) {
     const auto misspelt = in_tree(conf(6, "logging {\n  to_syslog: maybe\n}\n"), 2);
     EXPECT_FALSE(misspelt.replaced);
     EXPECT_NE(misspelt.problem.find("corosync.conf:18)"), std::string::npos) << misspelt.problem;
-    EXPECT_NE(misspelt.problem.find(path_ + " stays as it is"), std::string::npos);
+    EXPECT_NE(misspelt.problem.find(path() + " stays as it is"), std::string::npos);
     EXPECT_EQ(misspelt.problem.find('\n'), std::string::npos);
     EXPECT_EQ(file(), conf(5));
     EXPECT_EQ(files(), 1);
@@ -231,64 +211,6 @@ TEST_F(HostConfigTest, AHostFileThatNothingCanReadIsReplaced) {
     EXPECT_EQ(file(), conf(3));
 }
 
-class AtTheStart : public HostConfigTest {
-  protected:
-    static std::string edited(int version, const std::string& from, const std::string& to) {
-        std::string text = conf(version);
-        return text.replace(text.find(from), from.size(), to);
-    }
-    [[nodiscard]] cfs::CopyTarget target() const {
-        return {.path = path_, .root = directory_, .repair_only = true};
-    }
-    // Only the first is found without looking at the host, or at the file as a whole.
-    static std::vector<std::string> typos(int version) {
-        return {edited(version, "nodeid: 1", "nodeid: l"),
-                edited(version, "10.81.0.11", "10.81.0..11"),
-                edited(version, "corosync_votequorum", "corosync_votequorom"),
-                edited(version, "secauth: off", "secauth: on")};
-    }
-};
-
-TEST_F(AtTheStart, AMistypedFileIsReplacedAndKept) {
-    for (const int version : {4, 5}) {
-        for (const std::string& typo : typos(version)) {
-            on_host(typo);
-            EXPECT_TRUE(cfs::needs_repair(target(), conf(5))) << typo;
-            const cfs::ConfigCopied copied = cfs::copy_config(target(), conf(5));
-            EXPECT_TRUE(copied.replaced && !copied.retry) << typo;
-            EXPECT_TRUE(copied.problem.ends_with("is kept as " + path_ + ".cfsd-old"))
-                << copied.problem;
-            EXPECT_EQ(file(), conf(5));
-            EXPECT_EQ(former(), typo);
-            EXPECT_FALSE(cfs::needs_repair(target(), conf(5)));
-        }
-    }
-}
-
-TEST_F(AtTheStart, AMistypedFileWithAHigherVersionStays) {
-    for (const std::string& typo : typos(6)) {
-        on_host(typo);
-        EXPECT_NE(cfs::copy_config(target(), conf(5)).problem.find("must be above 6"),
-                  std::string::npos);
-        EXPECT_EQ(file(), typo);
-    }
-}
-
-TEST_F(AtTheStart, AValidEditStays) {
-    const std::string edit = edited(5, "10.81.0.11", "10.82.0.11");
-    on_host(edit);
-    EXPECT_FALSE(cfs::needs_repair(target(), conf(5)));
-    EXPECT_EQ(cfs::copy_config(target(), conf(5)).problem, "");
-    EXPECT_EQ(file(), edit);
-}
-
-TEST_F(AtTheStart, AnEditStaysIfTheTreesFileHasTheSameError) {
-    for (const std::string& typo : typos(5)) {
-        on_host("# by hand\n" + typo);
-        EXPECT_FALSE(cfs::copy_config(target(), typo).replaced) << typo;
-    }
-}
-
 TEST_F(HostConfigTest, AMistypedEditStaysWhileTheRingDaemonRuns) {
     const std::string typo = conf(5, "logging {\n  to_syslog: maybe\n}\n");
     on_host(typo);
@@ -303,7 +225,7 @@ TEST_F(HostConfigTest, OnlyTheTreeOfAnOpenEpochIsInstalled) {
     in_tree(conf(2), 1);
     on_host(conf(1));
     host_ = std::make_unique<HostConfig>(
-        path_, [this](HostConfig::Written written) { written_.set_value(std::move(written)); });
+        path(), [this](HostConfig::Written written) { written_.set_value(std::move(written)); });
     written_ = {};
     host_->repair(state_.tree());
     EXPECT_FALSE(written_.get_future().get().replaced);
@@ -314,7 +236,7 @@ TEST_F(HostConfigTest, OnlyTheTreeOfAnOpenEpochIsInstalled) {
     host_->on_status(now, true, {NodeId{1}});
     EXPECT_TRUE(written_.get_future().get().replaced);
 
-    std::filesystem::remove(path_);
+    std::filesystem::remove(path());
     written_ = {};
     host_->repair(state_.tree());
     EXPECT_TRUE(written_.get_future().get().replaced);
@@ -338,7 +260,7 @@ TEST_F(HostConfigTest, OneThatRemovesARunningMajorityWaitsUntilThatIsOff) {
 TEST_F(HostConfigTest, UnderAnOverrideOnlyTheRemovalOfTheDeviceCountsAsCommitted) {
     const std::string device = "quorum {\n  device {\n    model: net\n    votes: 1\n  }\n}\n";
     const auto committed = [this] {
-        const auto text = totem::process::read_file(path_ + ".cfsd-committed");
+        const auto text = totem::process::read_file(path() + ".cfsd-committed");
         return text && *text == file();
     };
     on_host(conf(1, device));
@@ -366,15 +288,15 @@ TEST_F(HostConfigTest, TheFormerOneIsKept) {
 
 TEST_F(HostConfigTest, ModeAndOwnerStay) {
     on_host(conf(1));
-    ASSERT_EQ(::chmod(path_.c_str(), 0640), 0);
+    ASSERT_EQ(::chmod(path().c_str(), 0640), 0);
     const bool root = ::geteuid() == 0;
     constexpr unsigned kSomebody = 1234;
     if (root) {
-        ASSERT_EQ(::chown(path_.c_str(), kSomebody, kSomebody), 0);
+        ASSERT_EQ(::chown(path().c_str(), kSomebody, kSomebody), 0);
     }
     ASSERT_TRUE(in_tree(conf(2), 2).replaced);
     struct stat status {};
-    ASSERT_EQ(::stat(path_.c_str(), &status), 0);
+    ASSERT_EQ(::stat(path().c_str(), &status), 0);
     EXPECT_EQ(status.st_mode & 07777U, 0640U);
     if (root) {
         EXPECT_EQ(status.st_uid, kSomebody);
@@ -383,11 +305,11 @@ TEST_F(HostConfigTest, ModeAndOwnerStay) {
 }
 
 TEST_F(HostConfigTest, ALinkToItStaysOne) {
-    const std::string elsewhere = directory_ + "/elsewhere";
+    const std::string elsewhere = directory() + "/elsewhere";
     std::ofstream(elsewhere) << conf(1);
-    std::filesystem::create_symlink(elsewhere, path_);
+    std::filesystem::create_symlink(elsewhere, path());
     EXPECT_TRUE(in_tree(conf(2), 2).replaced);
-    EXPECT_TRUE(std::filesystem::is_symlink(path_));
+    EXPECT_TRUE(std::filesystem::is_symlink(path()));
     EXPECT_EQ(*totem::process::read_file(elsewhere), conf(2));
 }
 
@@ -397,19 +319,19 @@ TEST_F(HostConfigTest, AHostWithoutOneGetsIt) {
 }
 
 TEST_F(HostConfigTest, WhatCannotBeWrittenIsSaid) {
-    std::filesystem::remove_all(directory_);
+    std::filesystem::remove_all(directory());
     const auto written = in_tree(conf(1), 2);
     EXPECT_FALSE(written.replaced);
-    EXPECT_NE(written.problem.find(path_), std::string::npos);
+    EXPECT_NE(written.problem.find(path()), std::string::npos);
 }
 
 // It may be newer than the tree's, for all one can know.
 TEST_F(HostConfigTest, WhatCannotBeReadIsLeftAlone) {
-    std::filesystem::create_directory(path_);
+    std::filesystem::create_directory(path());
     const auto written = in_tree(conf(1), 2);
     EXPECT_FALSE(written.replaced);
-    EXPECT_EQ(written.problem, "cannot read " + path_ + ": Is a directory");
-    EXPECT_TRUE(std::filesystem::is_directory(path_));
+    EXPECT_EQ(written.problem, "cannot read " + path() + ": Is a directory");
+    EXPECT_TRUE(std::filesystem::is_directory(path()));
 }
 
 TEST_F(HostConfigTest, WhoMadeTheChangeAsksForTheReload) {
