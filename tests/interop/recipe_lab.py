@@ -14,7 +14,7 @@ import sides_lab
 from machines import CONF, KEY, SHARED_CONF, Machines
 from recipe_judge import EARLIER, LONGEST_GAP, MIXED, PEER, RELEASE, Outcome, digits, longest_gap, sides_of
 
-COMMITS = {RELEASE: "90a3821c", EARLIER: "9979f30b"}
+COMMITS = {RELEASE: "7c5cba97", EARLIER: "90a3821c"}
 HERE = Path(__file__).resolve().parent
 QNETD = "qnetd"  # stands for the last machine, in a layout with a device
 TOOLS = "corosync-quorumtool", "corosync-cfgtool", "corosync-cmapctl"
@@ -111,7 +111,7 @@ class Lab(Machines):
         if files == "pmxcfs":
             links["pmxcfs"] = real_pmxcfs()
         script += "".join("ln -sf '%s' %s\n" % (target, name) for name, target in links.items())
-        order = "cfsd-first" if files == "cfsd" and links["cfsd"].parent == Path(harness.BIN) else ""
+        order = "cfsd-first" if files == "cfsd" and self.stack != EARLIER else ""
         self.shell(node, script + "echo %s %s %s >/run/stack" % (ring, files or "", order))
 
     def install_certificates(self, machine):

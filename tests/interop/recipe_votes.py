@@ -2,8 +2,8 @@
 
 from recipe_lab import QNETD
 from recipe_steps import (FOUR, HOST, PAIR, SHARED, THREE, TWO, Layout, Row, boot, boot_late, by_stack, copy, cut,
-                          delnode, edit, expected, mend, off, option, pause, reboot, reinstall, reload, replace, restart,
-                          scribble, settle, sh, shut_down, step, votes, with_node, without, without_device,
+                          delnode, edit, expected, mend, off, option, pause, reboot, reinstall, reload, replace,
+                          restart, scribble, settle, sh, shut_down, step, votes, with_node, without, without_device,
                           without_node, work, writable)
 
 
