@@ -75,38 +75,37 @@ class Story(health_lab.HealthTest):
 
 @long_only
 class TwoQuorateRings(Story):
-    """Exceptions that docs/internals/config-sync.md states: both rings keep quorum, and name the command."""
+    """Only the last resort of docs/internals/config-sync.md makes one ring of the two."""
 
-    def end_by_command(self):
-        findings = [self.finding(node, "two clusters that both have quorum") for node in (1, 3)]
-        for node in (1, 3):
-            self.lab.wait_members([node], 60)
-            self.assertEqual(self.lab.attempt(node, "pvecm", "health")[0], 2)
-        self.assertEqual(*({step["node"] for step in each["remedy"]["steps"]} for each in findings))
-        self.run_remedy(1, findings[0])
+    def assert_merged(self, replaced):
+        """Node 1 has given way, and has saved its file."""
         self.lab.wait_members([1, 3], 90)
+        self.assertEqual(self.lab.run(1, "cat", "%s.rival-%d" % (CONF, version_of(replaced))), replaced)
 
-    def test_a_draft_on_a_forced_file_ends_no_override(self):
+    def test_a_draft_on_a_forced_file_meets_an_override(self):
         lab = self.start(3)
         lab.lab("partition", "1", "2,3")
         self.override(1)
-        self.edit_in_tree(1, THREE_VOTES % 1)
+        forced = self.edit_in_tree(1, THREE_VOTES % 1)
         # The two others part first, since node 1 would take the file of their majority.
         lab.lab("partition", "1", "2", "3")
         lab.wait_members([3], 60, quorate=False)
         lab.lab("heal", "2", "1,3")
         self.stop(1)
-        self.edit_by_hand(1, WITHOUT_2)
+        draft = self.edit_by_hand(1, WITHOUT_2)
         lab.wait_members([1], 60)
         self.override(3)
-        self.end_by_command()
+        self.assert_merged(draft)
+        # Only node 1 has written, so its tree stays, and the corosync.conf in it.
+        self.wait_runs([1, 3], forced)
         self.assert_one_cluster([1, 3])
 
     def test_a_new_node_edits_the_file_that_added_it(self):
         lab = self.start(2, spare=1)
         lab.lab("partition", "1", "2,3")
         self.override(1)
-        lab.write(3, CONF, self.edit_in_tree(1, WITH_3))
+        forced = self.edit_in_tree(1, WITH_3)
+        lab.write(3, CONF, forced)
         self.override(1)  # each reload with another node list ends it
         lab.write(3, KEY, lab.run(1, "cat", KEY), "400")
         self.boot(3)
@@ -114,7 +113,7 @@ class TwoQuorateRings(Story):
         self.edit_in_tree(3, WITHOUT_2)
         self.override(3)
         lab.lab("heal", "2", "1,3")
-        self.end_by_command()
+        self.assert_merged(forced)
         # The new node has never had the cluster's files, so no rule chooses between the two histories.
         self.until("the conflict", 1, lambda: "pvecm conflict" in self.text(1), 60)
         lab.pvecm(1, "conflict", "keep", "node1")
