@@ -24,7 +24,7 @@ class OneHost(Convergence):
         lab.succeed(1, "totemctl", "cfg", "-R")
         self.wait_value(1, "totem.config_version", 2)
         self.assert_undone([1, 2, 3], text, edited)
-        status, line = lab.attempt(1, "pvecm", "health")
+        status, line, _ = lab.attempt(1, "pvecm", "health")
         self.assertEqual(status, 1)
         self.assertIn(COPY + ", which 'pvecm config apply' can install on all nodes", line)
         # The expected votes are the file's again, so two nodes suffice.

@@ -5,6 +5,7 @@ QUORATE_SHOW=1 prints each command and its output.
 """
 
 import os
+import re
 import time
 import unittest
 
