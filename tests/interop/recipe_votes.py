@@ -79,8 +79,7 @@ ROWS = [
         [off(2, QNETD), DELETE_DEVICE, work(1), copy(2, 1, HOST), edit(1, HOST, raise_version=2), reboot(1),
          boot(2, QNETD)], heals=True),
     Row("both_nodes_raise_their_votes", TWO,
-        [cut([1], [2]), RAISE_VOTES, work(1), edit(2, HOST, votes(2, 3)), restart(2), writable(2)],
-        differs="rival-votes"),
+        [cut([1], [2]), RAISE_VOTES, work(1), edit(2, HOST, votes(2, 3)), restart(2), writable(2)], heals=True),
 
     # A node that is only cut off is rescued by mistake.
     Row("cut_off_node_raises_votes", THREE, MISTAKEN_VOTES, heals=True),
@@ -132,8 +131,7 @@ ROWS = [
         [off(3), edit(1, SHARED, votes(1, 2), raise_version=0), work(1), boot(3), settle(), off(2)],
         heals=True, mixed=(1, 3)),
     Row("pair_votes_edited_without_new_version", PAIR,
-        [off(2), work(1, watch=False), edit(1, SHARED, votes(1, 2), raise_version=0), boot(2)],
-        differs="rival-votes"),
+        [off(2), work(1, watch=False), edit(1, SHARED, votes(1, 2), raise_version=0), boot(2)], heals=True),
 
     # Clusters without /etc/pve shrink, as under Ansible and pcs.
     Row("third_node_retired_by_restarts", Layout(3, changes=NO_VERSION, files=""),
