@@ -33,7 +33,10 @@ void Components::on(const Started& event) {
     nodes_[event.where.node] = {};
     changed_at_ = event.where.at;
     // However quick, a restart is no stall: the node has forgotten its ring and its grants.
-    since_ = since_ == Since::kSplit ? Since::kAnything : since_;
+    // It still counts as running if it has crashed in this very instant.
+    const bool at_once = since_ == Since::kNothing && running(event.where.node);
+    settled_until_ = at_once ? event.where.at : settled_until_;
+    since_ = at_once || since_ == Since::kSplit ? Since::kAnything : since_;
 }
 
 void Components::on(const Failed& event) {
