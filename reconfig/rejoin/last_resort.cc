@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -72,9 +73,9 @@ bool outranks(const Encounter& e, const Standing& one, const Standing& other) {
 
 // ---- when the lower rank keeps its file
 
-bool has_exempt_ring(const Encounter& e) {
-    return e.own.contest <= Contest::kExempt || e.theirs.contest <= Contest::kExempt;
-}
+bool is_exempt(const Standing& side) { return side.contest <= Contest::kExempt; }
+
+bool has_exempt_ring(const Encounter& e) { return is_exempt(e.own) || is_exempt(e.theirs); }
 
 // The member takes this node's file as an interrupted change.
 bool is_committed_change(const Encounter& e) {
@@ -132,6 +133,19 @@ constexpr auto kExceptions = std::to_array<Exception>({
 });
 
 }  // namespace
+
+Duration time_for_last_resort(const Standing& own, const Peers& peers, NodeId node) {
+    // The other node may notice the difference a moment later, and must then fetch and load a file.
+    constexpr Duration kTakes = std::chrono::seconds(2);
+    const auto peer = peers.find(node);
+    if (peer == peers.end() || peer->second.listing != Listing::kListed) {
+        return {};
+    }
+    const std::optional<Standing>& theirs = peer->second.standing;
+    const bool may_end =
+        theirs && other_votes(own, *theirs) && !is_exempt(own) && !is_exempt(*theirs);
+    return may_end ? kTakes : Duration{};
+}
 
 bool gives_way_at_last(const Encounter& encounter) {
     const auto applies = [&encounter](const Exception& one) { return one.applies(encounter); };

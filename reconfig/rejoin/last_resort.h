@@ -9,6 +9,9 @@
 
 namespace reconfig::rejoin {
 
+// How much longer the report of a difference from `node` waits, because either side may give way.
+// Its command would be out of date at once.
+[[nodiscard]] Duration time_for_last_resort(const Standing& own, const Peers& peers, NodeId node);
 // Whether this node is to save its file and take the other's, once the difference has lasted.
 [[nodiscard]] bool gives_way_at_last(const Encounter& encounter);
 

@@ -11,10 +11,14 @@ class LastResort : public Rejoin {
         setup.nodes.front().votes = 2;
         return setup;
     }
-    // Only that node has fetched a file, and it has saved and reported its own.
+    // Only that node has fetched a file, and it has saved and reported its own. No node has named a
+    // command.
     void expect_undone(std::uint32_t loser) {
         for (const auto& [id, host] : hosts) {
             EXPECT_EQ(host.fetched.size(), id == loser ? 1U : 0U) << id;
+            for (const Kind names_a_command : {Kind::kRival, Kind::kDiffers}) {
+                EXPECT_EQ(std::ranges::count(host.notices, names_a_command), 0) << id;
+            }
         }
         EXPECT_EQ(version(loser), 1U);
         EXPECT_TRUE(hosts[loser].fetched.at(0).replaces_rival);

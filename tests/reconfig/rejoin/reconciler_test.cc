@@ -450,7 +450,7 @@ TEST_F(Rejoin, TwoConfirmedFilesOfOneVersionWithOtherNodesStayApart) {
     };
     start_confirmed(1, file(2, {1, 2, 3}));
     start_confirmed(2, file(2, {1, 2}));
-    run(5s);
+    run(7s);
     EXPECT_FALSE(merge(1, 2));
     EXPECT_EQ(problem(1).kind, Kind::kRival);
 }

@@ -35,7 +35,7 @@ class HeavyNode : public Rejoin {
 TEST_F(HeavyNode, GainsNoQuorumWhileItHearsARingThatWentOnWithoutIt) {
     others_take_its_votes();
     start(3, votes_of_3(2, 3));
-    for (int step = 0; step < 500; ++step) {
+    for (int step = 0; step < 700; ++step) {
         run(10ms);
         ASSERT_FALSE(may_gain_quorum());
     }
