@@ -100,6 +100,10 @@ void Account::account_fetch(unsigned node, const Fetch& fetch) {
     if (quorum(donor) == Quorum::kMajority) {
         state_.overridden = without(state_.overridden, bit(node));
     }
+    // Like a restart, this takes a node out of a majority that a cut has broken up.
+    if (fetch.last_resort && quorum(node) == Quorum::kNone) {
+        state_.witnesses = without(state_.witnesses, bit(node));
+    }
     // Such a draft is no longer one host's edit, nor one from outside.
     if (repeated || (fetch.last_resort && has_draft(donor))) {
         state_.drafts = without(state_.drafts, bit(cores_->file(number).edit));

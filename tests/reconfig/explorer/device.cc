@@ -161,7 +161,7 @@ const char* wrong_side(const Situation& now) {
 }
 
 const char* harm_to_working_ring(const Situation& before, const Move& move, const Situation& now,
-                                 Mask removed) {
+                                 Mask removed, Mask left_out) {
     const Mask touched = touched_by(before, move);
     for (const unsigned node : each(before.quorate())) {
         const Mask ring = before.at(node).ring;
@@ -180,7 +180,7 @@ const char* harm_to_working_ring(const Situation& before, const Move& move, cons
         const bool lost_vote = now.at(node).file == before.at(node).file &&
                                has(before.state().voted_for, node) &&
                                !has(now.state().voted_for, node);
-        if (now.quorum(node) == Quorum::kNone && !lost_vote) {
+        if (now.quorum(node) == Quorum::kNone && !lost_vote && !has(left_out, node)) {
             return "a ring that has worked all along loses quorum";
         }
     }

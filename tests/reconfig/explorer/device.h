@@ -26,6 +26,6 @@ namespace reconfig::rejoin::explorer {
 [[nodiscard]] const char* wrong_side(const Situation& now);
 // `removed` are the nodes that take themselves for removed.
 [[nodiscard]] const char* harm_to_working_ring(const Situation& before, const Move& move,
-                                               const Situation& now, Mask removed);
+                                               const Situation& now, Mask removed, Mask left_out);
 
 }  // namespace reconfig::rejoin::explorer

@@ -85,10 +85,10 @@ TEST(SleepExplorer, TwoNodesAndASpare) {
                     {.edits = 2, .moves = full() ? 8U : 5U, .nights = 1});
 }
 
-// Only the deep searches reach these. tests/e2e/long_stories_test.py plays them on daemons, and the
-// table of recipes the one with a device.
+// Only the deep searches reach these. tests/e2e/long_stories_test.py and the table of recipes play
+// most of them on daemons.
 void expect_allowed(const Site& site, const std::string& story, unsigned edits = 2) {
-    const Result result = replay(site, {.edits = edits, .nights = 1}, story);
+    const Result result = replay(site, {.edits = edits, .nights = 2}, story);
     for (const auto& [property, broken] : result.stories) {
         ADD_FAILURE() << property << ": " << broken;
     }
@@ -115,6 +115,18 @@ TEST(LongStories, AHalfConfirmsTheFileThatAddsANode) {
                    "cut off 2; edit an option on 1; add 3 on 1; heal; stop 1; "
                    "edit the entry of the device on 1 by hand",
                    3);
+}
+TEST(LongStories, EachNodeOfABrokenMajorityGivesWayAlone) {
+    expect_allowed({4}, "stop 1; cut off 1+2; edit own votes on 1 by hand; cut off 1+3; cut off 1");
+}
+TEST(LongStories, ASleeperGivesWayWhileItsKeeperIsOff) {
+    expect_allowed({.sleeps = true, .reserve = 1},
+                   "sleep 1; start 1; sleep 2; edit all votes to 1 on 2 by hand; override on 2; "
+                   "stop 3; cut off 2; start 3");
+}
+TEST(LongStories, AnOverrideGivesWayAndLeavesItsNewNodeBehind) {
+    expect_allowed({.nodes = 4, .spare = true, .device = Device::kLms},
+                   "cut off 1; cut off 1+3; remove the device on 2; add 4 on 2; heal", 3);
 }
 TEST(LongStories, AFurtherEditOfARescueIsForced) {
     const Site site{.spare = true, .installer = Installer::kOther, .sleeps = true, .reserve = 1};

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/reconfig/explorer/device.h"
+
 namespace reconfig::rejoin::explorer {
 
 namespace {
@@ -210,6 +212,22 @@ std::vector<Move> moves_in(const Situation& now, const Bounds& bounds) {
         }
     }
     return found;
+}
+
+File edited_by(const Situation& now, const Move& move) {
+    File next = now.file(move.node);
+    next.version = std::max(next.version, now.cores().file(now.at(move.node).tree).version) + 1;
+    next.parent = now.at(move.node).file;
+    next.edit = move.kind == Move::Kind::kApply ? 0 : now.state().edits + 1;
+    next.votes[move.node] += move.change == Move::Change::kVotes ? now.site().nodes - 1 : 0;
+    for (const unsigned other : each(move.change == Move::Change::kListing ? move.others : 0)) {
+        next.votes[other] = next.votes[other] == 0 ? 1 : 0;
+    }
+    for (const unsigned node : each(move.change == Move::Change::kEqualVotes ? next.listed() : 0)) {
+        next.votes[node] = 1;
+    }
+    next.asleep &= move.change == Move::Change::kEqualVotes ? Mask{0} : next.listed();
+    return now.site().device != Device::kNone ? with_device_part(now, move, next) : next;
 }
 
 File next_sleep_step(const Site& site, const File& file, Mask asleep) {

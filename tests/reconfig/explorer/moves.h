@@ -53,6 +53,8 @@ struct Bounds {
 
 [[nodiscard]] std::vector<Move> moves_in(const Situation& now, const Bounds& bounds);
 
+// The file that an edit writes.
+[[nodiscard]] File edited_by(const Situation& now, const Move& move);
 // The next file on the way to one in which `asleep` sleep, as pvecm makes it: one vote moves at a
 // time. It is `file` itself at the end.
 [[nodiscard]] File next_sleep_step(const Site& site, const File& file, Mask asleep);
