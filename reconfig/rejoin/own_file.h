@@ -53,6 +53,7 @@ class OwnFile {
     std::optional<Confirmed> predecessor_;
     // A file with a higher version, that builds on one before the running one.
     FileId rival_;
+    FileId coming_;  // a fetched edit that is not confirmed for all, until the node has loaded it
     bool loaded_in_majority_ = false;  // see Candidate
     bool had_majority_ = false;        // since the start
     bool lost_member_ = false;         // likewise; only noted in a ring with a sole majority
