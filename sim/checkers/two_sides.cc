@@ -40,6 +40,15 @@ bool TwoSides::counts(std::uint32_t node) const {
     return view.members != 0 && !view.synchronising;
 }
 
+bool TwoSides::has_missed_both_removals(std::uint32_t node, std::uint32_t other) const {
+    const ClusterConfig& own = votes_.of(node);
+    const ClusterConfig& theirs = votes_.of(other);
+    const NodeMask members = nodes_[node].members;
+    return own.device_votes != 0 && 2 * own.votes_of(members) <= own.total() &&
+           theirs.version > own.version && theirs.device_votes == 0 &&
+           (theirs.listed & members) == 0;
+}
+
 const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
     if (!needs_fencing_ && returned_.all_beside(nodes_[node].members, other)) {
         return nullptr;
@@ -59,6 +68,9 @@ const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
     }
     if (known_.falls_short(node) || known_.falls_short(other)) {
         return "votes that a node does not know of";
+    }
+    if (has_missed_both_removals(node, other) || has_missed_both_removals(other, node)) {
+        return "a removed node with a removed device";
     }
     return votes_.allow_two_sides(node, other) ? "files with other votes" : nullptr;
 }
