@@ -100,9 +100,9 @@ void Account::account_fetch(unsigned node, const Fetch& fetch) {
     if (quorum(donor) == Quorum::kMajority) {
         state_.overridden = without(state_.overridden, bit(node));
     }
-    // Like a restart, this takes a node out of a majority that a cut has broken up.
-    if (fetch.last_resort && quorum(node) == Quorum::kNone) {
-        state_.witnesses = without(state_.witnesses, bit(node));
+    // A cut has broken that majority up, and the file is now a member's, as after an edit there.
+    if (fetch.last_resort && quorum(node) == Quorum::kNone && has(state_.service, node)) {
+        state_.witnesses = 0;
     }
     // Such a draft is no longer one host's edit, nor one from outside.
     if (repeated || (fetch.last_resort && has_draft(donor))) {

@@ -116,8 +116,10 @@ TEST(LongStories, AHalfConfirmsTheFileThatAddsANode) {
                    "edit the entry of the device on 1 by hand",
                    3);
 }
-TEST(LongStories, EachNodeOfABrokenMajorityGivesWayAlone) {
-    expect_allowed({4}, "stop 1; cut off 1+2; edit own votes on 1 by hand; cut off 1+3; cut off 1");
+TEST(LongStories, ANodeOfABrokenMajorityGivesWayAlone) {
+    const std::string rescue = "stop 1; cut off 1+2; edit own votes on 1 by hand; ";
+    expect_allowed({4}, rescue + "cut off 1+3; cut off 1");
+    expect_allowed({4}, rescue + "cut off 2; cut off 1+2; cut off 2");
 }
 TEST(LongStories, ASleeperGivesWayWhileItsKeeperIsOff) {
     expect_allowed({.sleeps = true, .reserve = 1},
