@@ -99,6 +99,7 @@ struct State {
     // As in cfs::Status. Release 0.12.0 sends neither.
     Nodes slow_disks{};
     bool backlogs_count = true;
+    bool holds_readers = false;  // it has just started, and its mount answers once it has caught up
 };
 
 inline constexpr std::string_view kRegular = "file";

@@ -155,6 +155,7 @@ std::optional<Failure> Daemon::open_all() {
     make_group();
     if (!files_lost_ && !local_ && ring_daemon_runs(line_)) {
         catch_up_.emplace(clock_now(), [this](const auto& text) { say(Severity::kWarning, text); });
+        holds_readers_ = true;
     }
     if (auto problem = files_lost_ ? std::nullopt : mount_->open_session()) {
         return Failure{*problem, kExitStart};
@@ -185,8 +186,9 @@ void Daemon::wait_until_ready() {
 
 // Starts all that shows the files, once they are there.
 void Daemon::serve_files() {
-    if (api_ || (catch_up_ &&
-                 catch_up_->goes_on(clock_now(), published_->status(), published_->cluster()))) {
+    holds_readers_ = !api_ && catch_up_ &&
+                     catch_up_->goes_on(clock_now(), published_->status(), published_->cluster());
+    if (api_ || holds_readers_) {
         return;
     }
     if (files_lost_ && !published_->status().in_sync) {
@@ -311,6 +313,7 @@ void Daemon::make_control() {
     };
     options.files_lost = [this] { return files_lost_.load(); };
     options.mount_hangs = [this] { return mount_->hangs(); };
+    options.holds_readers = [this] { return holds_readers_.load(); };
     options.history = [this](const control::Request& request) { return history_->answer(request); };
     control_ =
         std::make_unique<ControlThread>(std::move(options), std::move(saved_), *published_, log_);

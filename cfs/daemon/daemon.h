@@ -93,6 +93,7 @@ class Daemon {
     std::atomic<bool> files_lost_{false};  // with the database; nothing shows the empty tree
     Deadline fetch_by_;                    // then their lack is reported, once
     std::optional<CatchUpWait> catch_up_;  // if the mount is not served at once
+    std::atomic<bool> holds_readers_{false};
     std::unique_ptr<ApiThread> api_;
     std::unique_ptr<HistoryThread> history_;
     std::unique_ptr<ControlThread> control_;  // the next two threads call it, so it outlives them

@@ -59,7 +59,7 @@ class SlowLineTest(files.FilesTest):
         needed = missed * 8 / (mbit * 1e6)
         start = time.monotonic()
         self.lab.start(3)
-        self.start(3)
+        self.start(3, mounted=False)  # it says so only once it has caught up
         meanwhile()
         self.wait_writable([3], 3 * needed + 15 - (time.monotonic() - start))
         took = time.monotonic() - start
@@ -87,6 +87,7 @@ class Quick(SlowLineTest):
 
     def shows_progress(self):
         first = wait_for("progress on node 3", lambda: self.fetched_kib(3), 15)
+        self.assertNotIn("does not answer", self.lab.run(3, PVECM, "explain", check=False))
         wait_for("more progress on node 1", lambda: self.fetched_kib(1) > first, 15)
         self.assertIn("cfsd on node3 is catching up",
                       self.lab.run(2, PVECM, "explain", check=False))

@@ -97,7 +97,7 @@ class FactsReader {
             read_host_config();
         }
         read_replicas();
-        if (is_answer(snapshot_->files)) {
+        if (is_answer(snapshot_->files) && !snapshot_->files.holds_readers) {
             read_mount();
         }
         read_paths();

@@ -303,6 +303,7 @@ control::State ControlThread::state(const Status& status) const {
     const auto mount = totem::host::read_mount_table("/etc/pve");
     state.mount_fault = mount.fault.empty() && options_.mount_hangs() ? "hung" : mount.fault;
     state.mount_path = mount.path;
+    state.holds_readers = options_.holds_readers();
     for (const auto& side : status.sides) {
         state.sides.push_back(node_numbers(side.nodes));
         state.holders.push_back(totem::raw(side.holder));

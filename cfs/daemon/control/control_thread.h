@@ -40,6 +40,7 @@ class ControlThread {
         std::function<control::Reply(const control::Request&)> history;
         std::function<bool()> files_lost;  // the tree is empty only because of damage
         std::function<bool()> mount_hangs;
+        std::function<bool()> holds_readers;
     };
     // `files` and `log` outlive it.
     ControlThread(Options options, SavedChanges saved, Published& files, totem::process::Log& log);
