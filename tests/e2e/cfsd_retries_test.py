@@ -39,7 +39,7 @@ class Retries(files.FilesTest):
         wait_for("the host's address", lambda: address() == "10.99.0.101", 40)
 
     def test_the_history_is_listed_once_it_has_stored_a_burst(self):
-        self.lab = self.cluster([OURS], quorum="files_follow_quorum: yes")
+        self.lab = self.cluster([OURS], quorum="files_follow_quorum: yes\nfiles_disk_wait: 0\n")
         self.lab.start()
         self.start(1, env=files.SLOW_SYNCS)
         self.wait_writable([1])

@@ -343,7 +343,7 @@ class Troubles(KeepGuests):
         """Only a node that is a cluster has a backlog."""
         lab = self.prepare()
         lab.pvecm(2, "create", "own", "-start")
-        lab.shell(2, r"""sed 's/^quorum {/&\n  files_follow_quorum: yes/' %s >/run/new.conf
+        lab.shell(2, r"""sed 's/^quorum {/&\n  files_follow_quorum: yes\n  files_disk_wait: 0/' %s >/run/new.conf
                          pvecm config apply /run/new.conf; rm /etc/pve/%s""" % (CONF, CT))
         lab.stop_daemons(2, ["cfsd"])
         lab.shell(2, "%s setsid --fork cfsd -f </dev/null &>>/var/log/corosync/cfsd.log" % " ".join(SLOW_SYNCS))
@@ -357,10 +357,10 @@ class Troubles(KeepGuests):
         self.assertEqual(joining.returncode, 0, said)
         self.assert_joined()
 
-    def test_both_sides_lose_power_with_a_backlog(self):
+    def both_sides_lose_power_on_slow_disks(self, option=""):
         lab = self.prepare()
-        lab.shell(1, r"""sed 's/^quorum {/&\n  files_follow_quorum: yes/' %s >/run/new.conf
-                         pvecm config apply /run/new.conf""" % CONF)
+        lab.shell(1, r"""sed 's/^quorum {/&\n  files_follow_quorum: yes\n  %s/' %s >/run/new.conf
+                         pvecm config apply /run/new.conf""" % (option, CONF))
         self.kill_at("/etc/pve/priv/lock/file-storage_cfg", "mkdir")
         for node in 1, 2:
             lab.stop_daemons(node, ["cfsd"])
@@ -375,6 +375,12 @@ class Troubles(KeepGuests):
         for node in 1, 2:
             lab.start_daemons(node)
         self.assert_joined()
+
+    def test_both_sides_lose_power_with_a_backlog(self):
+        self.both_sides_lose_power_on_slow_disks("files_disk_wait: 0")
+
+    def test_both_sides_lose_power_after_writes_that_waited(self):
+        self.both_sides_lose_power_on_slow_disks()
 
     def kill_at_each(self, calls, sync_ms=0):
         """The node also loses power after every second kill."""

@@ -172,18 +172,14 @@ class Recorder:
     def __init__(self, power: Power, writer: int) -> None:
         self.power, self.writer = power, writer
         self.cuts: dict[Any, Cut] = {}
-        self.acknowledged: list[str] = []
         self.steps_in_tree = 0
 
     def written(self) -> list[str]:
         return self.power.read(self.writer, "/run/acknowledged").split()
 
     def copy(self, after: str) -> Cut:
-        written = self.written()
-        # The manual does not promise that a backlog outlasts a power cut.
-        if not any(os.path.exists(root + "/run/cfsd.backlog") for root in self.power.roots.values()):
-            self.acknowledged = written
-        return Cut(after, self.power.disks(), self.acknowledged)
+        acknowledged = self.written()  # first, so that the disks must have all of them
+        return Cut(after, self.power.disks(), acknowledged)
 
     def state(self, cut: Cut) -> Any:
         return self.steps_in_tree, frozenset(

@@ -29,7 +29,8 @@ echo 100 >/etc/pve/guest
 systemctl enable --now guest
 """
 SLOW_DISK = """
-sed '/provider:/a files_follow_quorum: yes' /etc/pve/corosync.conf >/run/new.conf
+sed -e '/provider:/a files_follow_quorum: yes' -e '/provider:/a files_disk_wait: 0' \\
+    /etc/pve/corosync.conf >/run/new.conf
 pvecm config apply /run/new.conf
 mkdir -p /run/systemd/system/cfsd.service.d
 printf '[Service]\\nEnvironment=LD_PRELOAD=/var/lib/slow_disk.so SLOW_DISK_SYNC=/run/sync_ms' \\

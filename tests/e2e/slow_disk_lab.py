@@ -1,5 +1,6 @@
 """A cluster as under Proxmox VE, with the load of its services and with disks that can be slowed."""
 
+import json
 import os
 import re
 
@@ -8,8 +9,24 @@ import proxmox_lab
 from files import BACKLOG, CFSD, MOUNT, SLOW_SYNCS, STATE
 from harness import wait_for
 
-LOAD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "proxmox_load.py")
+HERE = os.path.dirname(os.path.abspath(__file__))
+LOAD = os.path.join(HERE, "proxmox_load.py")
 FOR_EVER = 1000000
+# With these options a backlog counts as a disk for every write, and not only for HA's.
+FROM_MEMORY = proxmox_lab.OPTION + "files_disk_wait: 0"
+# Replaces or deletes the files of a JSON object. With a second argument, it first takes that lock.
+CHANGER = """
+import json, os, sys
+from proxmox_load import LOCKS, put
+for lock in sys.argv[2:]:
+    os.mkdir(LOCKS + '/' + lock)
+for path, text in json.loads(sys.argv[1]).items():
+    os.unlink('/etc/pve/' + path) if text is None else put('/etc/pve/' + path, text)
+"""
+
+
+def changer(contents, *lock):
+    return "env", "PYTHONPATH=" + HERE, "python3", "-c", CHANGER, json.dumps(contents), *lock
 
 
 class SlowDiskTest(proxmox_lab.ProxmoxTest):
@@ -33,6 +50,13 @@ class SlowDiskTest(proxmox_lab.ProxmoxTest):
     def end_stall(self, *nodes):
         self.syncs_take(0, *nodes)
         wait_for("the disks", lambda: not any(map(self.has_backlog, nodes)), 30)
+
+    def stall_and_write_as_ha(self, contents, *nodes):
+        """The manager on node 1 changes these files in a stall, which leaves them in the backlogs. None deletes one."""
+        self.in_mount(1, "mkdir -p priv/lock")
+        self.syncs_take(FOR_EVER, *nodes)
+        self.lab.run(1, *changer(contents, "ha_manager_lock"))
+        self.spread(1, *nodes)
 
     def cut_power(self, *nodes):
         self.power_off(*nodes)
@@ -64,6 +88,20 @@ class SlowDiskTest(proxmox_lab.ProxmoxTest):
     def renewals(self, node, role):
         return [at for at, result in self.steps(node, role) if result == "ok"]
 
+    def ha_goes_on(self, nodes, seconds=0):
+        """Until HA on each of the nodes has written its status again, and for `seconds` at least."""
+        end = harness.now() + seconds
+        since = max(harness.now(), end - 10)
+        wait_for("HA's status files", lambda: harness.now() >= end and all(
+            max(self.renewals(node, "round"), default=0) > since for node in nodes), seconds + 30)
+
+    def only_ha_goes_on(self, nodes, seconds=0):
+        """Without a quorum of disks, only a write that they had before can still be acknowledged."""
+        before = {node: len(self.written(node)) for node in nodes}
+        self.ha_goes_on(nodes, seconds)
+        for node in nodes:
+            self.assertLessEqual(len(self.written(node)), before[node] + 1, "node %d has not waited" % node)
+
     def longest_gap(self, nodes, since=0):
         """Between two renewals by the manager, or by the agent of one of the nodes."""
         gaps = []
@@ -92,10 +130,13 @@ class SlowDiskTest(proxmox_lab.ProxmoxTest):
                 self.assertEqual(written - set(found.split()), set())
 
     def rides_out(self, ms, nodes, seconds=70):
+        """No quorum of disks exists without those of `nodes`."""
         self.syncs_take(ms, *nodes)
-        self.writes_go_on(self.lab.nodes(), seconds)
+        (self.only_ha_goes_on if ms == FOR_EVER else self.writes_go_on)(self.lab.nodes(), seconds)
         self.end_stall(*nodes)
+        self.writes_go_on(self.lab.nodes())
         self.assert_gaps(self.lab.nodes(), 15)
+        self.assert_no_failure("round")
         self.assert_no_failure("scheduler")
         self.assert_all_writes_stay()
 

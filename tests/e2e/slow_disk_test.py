@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""With files_follow_quorum, a slow disk stops no write, and no end of cfsd loses one."""
+"""With files_follow_quorum, a slow disk does not stop HA, and no end of cfsd loses what is in a backlog."""
 
 import contextlib
 import re
@@ -11,14 +11,15 @@ import slow_disk_lab
 from files import BACKLOG, DATABASE, MOUNT, STATE
 from harness import wait_for
 from proxmox_lab import GUEST, OPTION
-from slow_disk_lab import FOR_EVER
+from slow_disk_lab import FOR_EVER, FROM_MEMORY, changer
 
 ALL = [1, 2, 3]
+WORK = {"work/%d" % number: "x" for number in range(100)}
 
 
 class Stall(slow_disk_lab.SlowDiskTest):
     def test_no_end_of_cfsd_loses_a_write(self):
-        self.begin(3)
+        self.begin(3, FROM_MEMORY)
         self.run_load()
         self.syncs_take(FOR_EVER, *ALL)
         for end in self.kill, self.stop:
@@ -33,25 +34,38 @@ class Stall(slow_disk_lab.SlowDiskTest):
         self.end_stall(*ALL)
         self.assert_all_writes_stay()
 
+    def test_no_end_of_cfsd_loses_a_write_of_ha(self):
+        self.begin(3)
+        self.stall_and_write_as_ha({GUEST: "late"}, *ALL)
+        for end in self.kill, self.stop:
+            for node in ALL:
+                end(node)
+            for node in ALL:
+                self.start(node)
+            self.wait_regular(ALL)
+            self.assertEqual([self.read(node, GUEST) for node in ALL], ["late"] * 3)
+
     def test_tools_answer_and_the_configuration_changes(self):
         self.begin(3)
         self.syncs_take(FOR_EVER, *ALL)
         self.lab.totem = "config_version: 7"
-        self.write(1, "corosync.conf", self.lab.conf())
+        writer = self.lab.popen(1, *changer({"corosync.conf": self.lab.conf()}))
         for node in ALL:
             wait_for("the reload", lambda: "= 7" in self.lab.tool(node, "corosync-cmapctl", "totem.config_version"), 20)
         self.assertRegex(wait_for("the warning", lambda: self.problems(2).get("disk_behind"), 30),
-                         r"\d\d s and \d+ changes behind")
+                         r"\d\d s and \d+ changes? behind")
         self.assertRegex(self.pvecm(1, "metrics"), r"quorate_disk_behind_changes\S* [1-9]")
         self.assertRegex(self.pvecm(1, "metrics"), r"quorate_disk_behind_seconds\S* [1-9]")
         backlog = self.status(2)["backlog"]
         self.assertTrue(backlog["changes"] > 0 and backlog["seconds"] >= 10, backlog)
+        self.assertIsNone(writer.poll())
         self.end_stall(*ALL)
+        harness.finish([writer], 20)
         wait_for("its end", lambda: "disk_behind" not in self.problems(2), 15)
         self.wait_status(ALL, backlog={"changes": 0, "seconds": 0})
 
     def test_a_disk_that_turns_out_to_be_full(self):
-        self.begin(3)
+        self.begin(3, FROM_MEMORY)
         for node in ALL:
             self.move_state_to(node, "mount -t tmpfs -o size=8m tmpfs")
         self.run_load()
@@ -81,9 +95,7 @@ class Stall(slow_disk_lab.SlowDiskTest):
         self.wait_writable([1])
 
     def stop_with_backlog(self):
-        self.syncs_take(FOR_EVER, 1)
-        self.write(1, "first", "x")
-        self.write(1, GUEST, "late")
+        self.stall_and_write_as_ha({"first": "x", GUEST: "late"}, 1)
         self.stop(1)
         self.syncs_take(0, 1)
         self.assertTrue(self.has_backlog(1))
@@ -106,9 +118,7 @@ class Stall(slow_disk_lab.SlowDiskTest):
             wait_for("the export", lambda: exported(node), 30)
             wait_for("its record", lambda: re.search("digest=.", self.shell(node, "cat %s/*-takeover" % STATE)), 30)
             self.shell(node, "cp -p %s/config.db /run/nightly" % STATE)
-        self.syncs_take(FOR_EVER, *ALL)
-        self.shell(1, "cd %s; rm %s; echo written-late >late" % (MOUNT, GUEST))
-        self.spread(1, 2, 3)
+        self.stall_and_write_as_ha({GUEST: None, "late": "written-late"}, *ALL)
         for node in ALL:
             self.stop(node)
         self.syncs_take(0, *ALL)
@@ -138,11 +148,9 @@ class Stall(slow_disk_lab.SlowDiskTest):
         self.assertEqual(self.saved_files(1)[GUEST], "late")
         self.assertIn("backlog_unused", self.problems(1))
 
-    def test_a_lost_backlog_comes_back_from_the_node_that_ran_on(self):
-        self.begin(3)
-        self.syncs_take(FOR_EVER, *ALL)
-        self.work(1)
-        self.spread(1, 3)
+    def lose_two_backlogs_and_write(self):
+        self.in_mount(1, "mkdir work")
+        self.stall_and_write_as_ha(WORK, *ALL)
         self.lab.lab("partition", "1,2", "3")
         self.cut_power(1, 2)
         self.boot(1, 2)
@@ -150,8 +158,19 @@ class Stall(slow_disk_lab.SlowDiskTest):
         self.write(1, "meanwhile", "x")
         self.heal()
         self.wait_regular(ALL)
+
+    def test_a_lost_backlog_comes_back_from_the_node_that_ran_on(self):
+        self.begin(3, FROM_MEMORY)
+        self.lose_two_backlogs_and_write()
         self.assertEqual([len(self.listing(node, "work")) for node in ALL], [100] * 3)
         self.assertEqual(self.saved_files(1), {"meanwhile": "x"})
+
+    def test_a_write_on_two_disks_outweighs_the_backlog_of_the_node_that_ran_on(self):
+        self.begin(3)
+        self.lose_two_backlogs_and_write()
+        self.assertEqual([self.read(node, "meanwhile") for node in ALL], ["x"] * 3)
+        self.end_stall(3)
+        self.assertEqual(self.saved_files(3), WORK)
 
 
 class Settings(slow_disk_lab.SlowDiskTest):
@@ -172,7 +191,7 @@ class Settings(slow_disk_lab.SlowDiskTest):
         self.assert_writes_wait()
 
     def test_a_stop_stores_what_no_write_waited_for(self):
-        self.begin(1, OPTION + "files_disk_wait: 0")
+        self.begin(1, FROM_MEMORY)
         self.work(1)
         self.stop(1)
         self.cut_power(1)
@@ -208,11 +227,11 @@ class Watchdog(slow_disk_lab.SlowDiskTest):
         self.run_load()
         self.syncs_take(FOR_EVER, 2)
         self.cut_power(3)
-        self.writes_go_on([1, 2], 20)
+        self.only_ha_goes_on([1, 2], 20)
         self.boot(3)
         self.writes_go_on(ALL, 20)
         self.lab.lab("partition", "1,2", "3")
-        self.writes_go_on([1, 2], 5)
+        self.only_ha_goes_on([1, 2], 5)
         self.heal()
         self.writes_go_on(ALL, 25)
         self.assert_gaps([1, 2], 20)
@@ -222,10 +241,12 @@ class Watchdog(slow_disk_lab.SlowDiskTest):
         self.run_load()
         self.syncs_take(FOR_EVER, *ALL)
         for node in ALL:
-            self.writes_go_on(ALL, 29)
+            self.only_ha_goes_on(ALL, 29)
             self.stop(node)
             self.start(node)
-        self.writes_go_on(ALL, 30)
+        self.only_ha_goes_on(ALL, 30)
+        self.end_stall(*ALL)
+        self.writes_go_on(ALL)
         self.assert_gaps(ALL, 20)
         self.assert_all_writes_stay()
 
@@ -242,9 +263,10 @@ class Watchdog(slow_disk_lab.SlowDiskTest):
             for node in ALL:
                 self.lab.run(node, "fsfreeze", "-f", STATE)
                 thaw.callback(self.lab.run, node, "fsfreeze", "-u", STATE)
-            self.writes_go_on(ALL, 70)
+            self.only_ha_goes_on(ALL, 70)
             self.assertIn("busy", self.attempt(1, "log")[1])
             self.assertIn("disk_behind", self.problems(1))
+        self.writes_go_on(ALL)
         self.assert_gaps(ALL, 15)
         self.assert_all_writes_stay()
 

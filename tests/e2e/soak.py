@@ -109,6 +109,7 @@ class Soak(slow_disk_lab.SlowDiskTest):
             harness.wait_for(role + " on all nodes",
                              lambda: all(self.renewals(node, role)[-1] > healed for node in NODES), 30)
         self.end_stall(*slow)
+        self.writes_go_on(NODES)
         return self.longest_gap(set(NODES) - set(sick), began)
 
     def check_and_remove_files(self):

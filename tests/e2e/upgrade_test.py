@@ -10,7 +10,7 @@ import files
 import harness
 import proxmox_lab
 import slow_disk_lab
-from slow_disk_lab import FOR_EVER
+from slow_disk_lab import FOR_EVER, FROM_MEMORY
 from traffic import READER, WRITER
 
 NODES = (1, 2, 3)
@@ -276,6 +276,10 @@ class UnderProxmoxLoadFrom90a3821c(UnderProxmoxLoad):
     RELEASE, TOTEM = "90a3821c", VERSIONED
 
 
+class UnderProxmoxLoadFrom7c5cba97(UnderProxmoxLoad):
+    RELEASE, TOTEM = "7c5cba97", VERSIONED
+
+
 class WithBacklogs(LoadedUpgradeTest):
     """From the first release with a backlog. All later ones have the same format."""
 
@@ -283,7 +287,7 @@ class WithBacklogs(LoadedUpgradeTest):
 
     def test_four_nodes(self):
         """Each cfsd starts from the backlog that the other release has left."""
-        self.begin(4)
+        self.begin(4, FROM_MEMORY)
         self.there_and_back(FOR_EVER)
 
 
@@ -293,6 +297,46 @@ class WithBacklogsFrom9979f30b(WithBacklogs):
 
 class WithBacklogsFrom90a3821c(WithBacklogs):
     RELEASE, TOTEM = "90a3821c", VERSIONED
+
+
+class WithBacklogsFrom7c5cba97(WithBacklogs):
+    RELEASE, TOTEM = "7c5cba97", VERSIONED
+
+
+class WithWaitingWritesFrom7c5cba97(LoadedUpgradeTest):
+    """With the default files_disk_wait, a backlog counts as a disk only while a member runs that release."""
+
+    RELEASE, TOTEM = "7c5cba97", VERSIONED
+
+    def all_current(self, nodes):
+        return all(self.lab.programs[node] == harness.BIN for node in nodes)
+
+    def writes_go_on(self, nodes, seconds=0):
+        if self.all_current(nodes):
+            self.waited_from = self.waited_from or self.left
+            self.only_ha_goes_on(nodes, seconds)
+        else:
+            super().writes_go_on(nodes, seconds)
+            if self.waited_from and not self.waited_until:
+                self.waited_until = harness.now()
+
+    def shut_down(self, node):
+        self.left = harness.now()
+        super().shut_down(node)
+
+    def assert_all_writes_stay(self):
+        """A write that waits holds up the listing of its directory, so the next turn checks the files."""
+        if not self.all_current(self.lab.nodes()):
+            super().assert_all_writes_stay()
+
+    def failures(self, node):
+        return [(at, role, result) for at, role, result in super().failures(node)
+                if (role, result) != ("counter", "ETIMEDOUT") or not self.waited_from < float(at) < self.waited_until]
+
+    def test_four_nodes(self):
+        self.waited_from = self.waited_until = None
+        self.begin(4)
+        self.there_and_back(FOR_EVER)
 
 
 class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
@@ -321,6 +365,10 @@ class TwoNodesAndADeviceFrom9979f30b(TwoNodesAndADeviceFrom7aa95a39):
 
 class TwoNodesAndADeviceFrom90a3821c(TwoNodesAndADeviceFrom7aa95a39):
     RELEASE = "90a3821c"
+
+
+class TwoNodesAndADeviceFrom7c5cba97(TwoNodesAndADeviceFrom7aa95a39):
+    RELEASE = "7c5cba97"
 
 
 if __name__ == "__main__":

@@ -75,6 +75,12 @@ class Played(unittest.TestCase):
             self.assert_gaps([ours], 30, 59.9)
             self.assert_gaps([peers], 9.9, 12)
 
+    @harness.long_only
+    def test_with_files_follow_quorum_ha_outlasts_a_stall(self):
+        gaps = twin_gaps.play(scenario('kind = "disk-stall", nodes = "all", at = "5s", for = "70s"',
+                                       top='nodes = 3\nlength = "90s"'))
+        self.assert_gaps([ours for ours, _ in gaps.values()], 9.9, 44.9)
+
 
 def add_fault(name, *faults, **top):
     """The case that these faults stop writes until they end."""

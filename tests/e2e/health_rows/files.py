@@ -142,6 +142,11 @@ def writes_wait_for_two_disks(t):
     return hang_disks(t, [2, 3])
 
 
+@row({1: "slow_disk/writes", 2: "slow_disk/writes"}, remedy=False, edit=r"s/votequorum/&\n  files_follow_quorum: yes/")
+def writes_wait_for_two_disks_with_backlogs(t):
+    return hang_disks(t, [2, 3])
+
+
 @row({1: "writes_fail", 2: "writes_fail"}, remedy=False)
 def writes_time_out(t):
     return hang_disks(t, [2, 3])
