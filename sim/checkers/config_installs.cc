@@ -14,6 +14,12 @@ void ConfigInstalls::on(const ConfigLoaded& event) {
     loaded_by_[event.config.edit] |= mask_of(event.where.node);
 }
 
+void ConfigInstalls::on(const QuorumInput& event) {
+    if (event.kind == QuorumInput::Kind::kConfirmed) {
+        confirmed_.insert(nodes_[event.where.node].file.edit);
+    }
+}
+
 void ConfigInstalls::on(const FileAsked& event) {
     if (event.what && event.what->name == "corosync.conf") {
         std::string written;
@@ -72,6 +78,14 @@ void ConfigInstalls::check_installed(const ConfigStep& event) {
     }
 }
 
+bool ConfigInstalls::may_be_last_resort(const ConfigStep& fetch) const {
+    const auto has_quorum_by_it = [&fetch](const Node& other) {
+        return other.view.quorate && other.file.edit == fetch.file.edit;
+    };
+    return !confirmed_.contains(nodes_[fetch.where.node].file.edit) &&
+           std::ranges::any_of(nodes_, has_quorum_by_it);
+}
+
 void ConfigInstalls::check_fetched(const ConfigStep& event) {
     const Node& node = nodes_[event.where.node];
     const NodeMask members = node.view.members;
@@ -79,7 +93,8 @@ void ConfigInstalls::check_fetched(const ConfigStep& event) {
                             2 * node.file.votes_of(members) > node.file.total() &&
                             (node.file.keepers & members) == 0;
     const bool overruled =
-        gives_up_own_votes(event, members) && !builds_on(event.file.edit, node.file.edit);
+        gives_up_own_votes(event, members) &&
+        (!builds_on(event.file.edit, node.file.edit) || may_be_last_resort(event));
     if (in_service && !overruled && (loaded_by_[event.file.edit] & members) == 0) {
         violate(event.where, "K8",
                 "the majority of " + members_text(members) + " has taken a file from outside");

@@ -23,6 +23,7 @@ class ConfigInstalls : public Checker {
     void on(const Started& event) override { nodes_[event.where.node].view = {}; }
     void on(const QuorumView& event) override { nodes_[event.where.node].view = event; }
     void on(const ConfigLoaded& event) override;
+    void on(const QuorumInput& event) override;
     void on(const FileAsked& event) override;
     void on(const ConfigStep& event) override;
 
@@ -34,6 +35,8 @@ class ConfigInstalls : public Checker {
 
     void check_installed(const ConfigStep& event);
     void check_fetched(const ConfigStep& event);
+    // No node has confirmed the file that it replaces, and another ring has quorum by the new one.
+    [[nodiscard]] bool may_be_last_resort(const ConfigStep& fetch) const;
     [[nodiscard]] bool is_durable(std::uint64_t ticket, std::uint32_t node) const;
     [[nodiscard]] bool builds_on(std::uint32_t edit, std::uint32_t earlier) const;
 
@@ -44,6 +47,7 @@ class ConfigInstalls : public Checker {
     std::map<std::uint32_t, std::uint32_t> parents_;
     std::map<std::uint32_t, NodeMask> loaded_by_;  // at any time
     std::set<std::uint32_t> overridden_;
+    std::set<std::uint32_t> confirmed_;
     std::set<std::pair<std::uint32_t, std::uint32_t>> replaced_by_cfsd_;  // which, and by which
 };
 

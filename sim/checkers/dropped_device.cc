@@ -33,6 +33,10 @@ DroppedDevice::DroppedDevice(Findings& findings, const Options& options)
       sends_config_(options.sends_config) {}
 
 void DroppedDevice::on(const Failed& event) {
+    const std::uint32_t edit = nodes_[event.where.node].file.edit;
+    if ((slow_syncs_ & mask_of(event.where.node)) != 0 && !confirmed_.contains(edit)) {
+        unsynced_.insert(edit);
+    }
     nodes_[event.where.node] = {};
     last_cause_ = event.where.at;
 }
@@ -42,12 +46,18 @@ void DroppedDevice::on(const FaultChanged& event) {
     if (event.begins || !event.fault->is<fault::Cut>()) {
         last_cause_ = event.where.at;
     }
+    if (const auto* slow = event.fault->as<fault::UnsyncedConfig>()) {
+        slow_syncs_ = event.begins ? slow_syncs_ | slow->nodes : slow_syncs_ & ~slow->nodes;
+    }
 }
 
 void DroppedDevice::on(const ConfigLoaded& event) {
     Node& node = nodes_[event.where.node];
     node.gave_way = node.gave_way && node.file.edit == event.config.edit;
     node.file = event.config;
+    if (!event.reload && !loaded_by_.contains(event.config.edit)) {
+        first_read_.insert(event.config.edit);
+    }
     loaded_by_[event.config.edit] |= mask_of(event.where.node);
 }
 
@@ -125,6 +135,8 @@ void DroppedDevice::on(const QuorumInput& event) {
     const std::uint32_t node = event.where.node;
     if (event.kind == Kind::kRivalEdit) {
         rivals_.emplace(event.value, node);
+    } else if (event.kind == Kind::kConfirmed) {
+        confirmed_.insert(nodes_[node].file.edit);
     } else if (event.kind == Kind::kDeviceRemoved) {
         removal_ = nodes_[node].file.edit;
         std::erase_if(rivals_, [&](const auto& rival) {
@@ -145,7 +157,11 @@ void DroppedDevice::check_rings(const Where& where) {
                         " had worked all along, and has lost quorum to a file without the device");
         }
         const auto outlives_it = [&](const Node& other) {
+            // No draft removes a node.
+            const bool is_draft =
+                first_read_.contains(other.file.edit) && !confirmed_.contains(other.file.edit);
             return other.view.quorate && (other.view.members & members) == 0 &&
+                   !(is_draft && (other.file.listed & members) == 0) &&
                    builds_on(other.file.edit, removal_.value_or(0));
         };
         if (removal_ && sends_config_ && is_quorate_beside_device(node.file, node.view) &&
@@ -160,6 +176,7 @@ void DroppedDevice::check_rings(const Where& where) {
 
 void DroppedDevice::on(const Settled& event) {
     if (removal_ && rivals_.empty() && sends_config_ &&
+        (!unsynced_.contains(*removal_) || confirmed_.contains(*removal_)) &&
         !builds_on(nodes_[event.where.node].file.edit, *removal_)) {
         violate(event.where, "K1", "the removal of the device has been undone");
     }

@@ -56,6 +56,10 @@ class DroppedDevice : public Checker {
     std::set<std::uint32_t> without_device_;
     std::set<std::pair<std::uint32_t, std::uint32_t>> rivals_;  // each version, and its writer
     std::optional<std::uint32_t> removal_;                      // while the missing nodes were off
+    std::set<std::uint32_t> confirmed_;
+    std::set<std::uint32_t> unsynced_;    // a node crashed with it before its disk had synced it
+    std::set<std::uint32_t> first_read_;  // at a start, before any node had run it
+    NodeMask slow_syncs_ = 0;
     bool looked_ = false;
 };
 

@@ -155,6 +155,16 @@ void HealthCheck::on(const ContactChanged& event) {
     records_.emplace_back(relay);
 }
 
+// The link layer drops an unlisted peer without a trace. totemd's recorder needs none to notice
+// that the relay has ended.
+void HealthCheck::on(const ConfigLoaded& event) {
+    std::erase_if(records_, [&event](const health::Event& old) {
+        const NodeId peer = old.peer();
+        return old.is<health::Relay>() && old.stamp().node == id_of(event.where.node) &&
+               (event.config.listed & mask_of_ids({&peer, 1})) == 0;
+    });
+}
+
 void HealthCheck::on(const FileAsked& event) {
     Writer& writer = writers_[event.where.node];
     writer.waiting[event.ticket] = ++writer.submitted;

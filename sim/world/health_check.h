@@ -30,6 +30,7 @@ class HealthCheck : public Checker {
     using Checker::on;
     void on(const Started& event) override;
     void on(const ContactChanged& event) override;
+    void on(const ConfigLoaded& event) override;
     void on(const FileAsked& event) override;
     void on(const FileAnswered& event) override;
     void on(const FileRead& event) override;
