@@ -57,14 +57,16 @@ NodeMask SafeWrites::disks_with(Ref write) const {
 }
 
 void SafeWrites::on(const FileAsked& event) {
-    if (event.by_ha) {
-        of_ha_.insert(event.ticket);
+    const auto* const cut = event.what ? std::get_if<cfs::Truncate>(&event.what->change) : nullptr;
+    if (event.by_ha || (cut != nullptr && cut->size == 0)) {
+        exempt_.insert(event.ticket);
     }
 }
 
 void SafeWrites::on(const FileApplied& event) {
     const std::uint64_t ticket = ticket_of(event.record->kind, event.record->time);
-    if (!waived_ && ledger_->fresh() && cfs::is_change(*event.record) && !of_ha_.contains(ticket)) {
+    if (!waived_ && ledger_->fresh() && cfs::is_change(*event.record) &&
+        !exempt_.contains(ticket)) {
         ordinary_.insert(ledger_->replica(event.where.node).applied);
     }
 }

@@ -47,7 +47,7 @@ class SafeWrites : public Checker {
     const FileLedger* ledger_;
     bool waived_;
     std::vector<Disk> disks_;
-    std::set<std::uint64_t> of_ha_;  // tickets
+    std::set<std::uint64_t> exempt_;  // tickets of HA, and of truncations to nothing
     std::set<Ref> ordinary_;
     Ref last_ = FileLedger::kRoot;  // the furthest of them that a regular epoch has acknowledged
     std::uint64_t last_epoch_ = 0;

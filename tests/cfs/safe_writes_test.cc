@@ -11,6 +11,7 @@ using cfs::Refusal;
 using cfs::testing::Ids;
 
 constexpr std::uint32_t kAgent = 71;
+constexpr std::uint32_t kWorker = 4711;
 constexpr std::uint32_t kManager = 72;
 constexpr const char* kAgentLock = "priv/lock/ha_agent_one_lock";
 constexpr const char* kManagerLock = "priv/lock/ha_manager_lock";
@@ -44,6 +45,13 @@ class Proxmox : public cfs::testing::Site {
     std::uint64_t renew(std::uint32_t id, const std::string& path, std::uint32_t process = 0) {
         const cfs::EntryRef lock = replica(id).snapshot().resolve(path);
         return submit(id, cfs::SetTime{lock->inode, lock->mtime + 1}, {}, process);
+    }
+    void ask_for_unlock(std::uint32_t id, const std::string& path, std::uint32_t process) {
+        const cfs::EntryRef lock = replica(id).snapshot().resolve(path);
+        submit(id, cfs::RequestUnlock{lock->inode, lock->version}, {}, process);
+    }
+    std::uint64_t truncate(std::uint32_t id, const std::string& path, std::uint64_t size) {
+        return submit(id, cfs::Truncate{replica(id).snapshot().resolve(path)->inode, size});
     }
     bool succeeds(std::uint64_t ticket) {
         run(300ms);
@@ -172,6 +180,35 @@ TEST(SafeWrites, AnotherLockIsGrantedWhenTheDisksAreFiveSecondsBehind) {
     const auto first = site.mkdir(1, "priv/lock/first");
     EXPECT_TRUE(site.ends_after(first, 5s) && site.done(first));
     EXPECT_TRUE(site.succeeds(site.mkdir(2, "priv/lock/second")));
+}
+
+TEST(SafeWrites, EarlierTriesCountTowardsTheWaitForALock) {
+    Proxmox site;
+    EXPECT_TRUE(site.succeeds(site.mkdir(2, "priv/lock/held")));
+    for (int second = 0; second < 8; ++second) {
+        site.ask_for_unlock(1, "priv/lock/held", kWorker);
+        site.run(1s);
+    }
+    EXPECT_TRUE(site.succeeds(site.rmdir(2, "priv/lock/held")));
+    site.stall({1, 2, 3});
+    const auto last_try = site.mkdir(1, "priv/lock/held", kWorker);
+    EXPECT_FALSE(site.succeeds(last_try));
+    EXPECT_TRUE(site.succeeds(last_try));
+    // The next time it has its whole time again.
+    EXPECT_TRUE(site.succeeds(site.rmdir(1, "priv/lock/held", kWorker)));
+    EXPECT_TRUE(site.ends_after(site.mkdir(1, "priv/lock/held", kWorker), 4100ms));
+}
+
+TEST(SafeWrites, AFileThatWasEmptiedGetsItsNewContent) {
+    Proxmox site;
+    EXPECT_TRUE(site.succeeds(site.create(1, "note")));
+    EXPECT_TRUE(site.succeeds(site.truncate(1, "note", 9)));
+    site.stall({1, 2, 3});
+    const auto emptied = site.truncate(1, "note", 0);
+    EXPECT_TRUE(site.ends_after(emptied, 5s) && site.done(emptied));
+    const auto filled = site.truncate(1, "note", 3);
+    EXPECT_TRUE(site.ends_after(filled, 50s));
+    EXPECT_EQ(site.refusal(filled), Refusal::kUncertain);
 }
 
 TEST(SafeWrites, WaitingWritesGiveWayToAnOverdueService) {

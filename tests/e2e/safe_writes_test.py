@@ -85,6 +85,16 @@ class Stories(BusyTest):
         self.begin(3)
         self.assert_a_write_waits()
 
+    def test_a_file_that_is_overwritten_in_a_stall_does_not_stay_empty(self):
+        self.begin(3)
+        self.write(1, "note", "old")
+        self.syncs_take(FOR_EVER, *ALL)
+        writer = self.lab.popen(1, "sh", "-c", "printf new >%s/note" % MOUNT)
+        wait_for("the new content", lambda: self.read(2, "note") == "new", 20)
+        self.assertIsNone(writer.poll())
+        self.syncs_take(0, *ALL)
+        self.assertEqual(writer.wait(20), 0)
+
     def test_on_corosync(self):
         self.ring([harness.PEERS] * 3, quorum=proxmox_lab.OPTION)
         self.add_guest(*ALL)

@@ -20,8 +20,9 @@ constexpr std::size_t kTogetherBytes = std::size_t{64} * 1024;
 constexpr std::size_t kOwnMax = 64;
 // What a slow ring carries within ReplicaOptions::repeat.
 constexpr std::size_t kBytesPerRepeat = std::size_t{16} * 1024;
-// For the disks. Proxmox waits 10 s for a lock.
+// For the disks. Proxmox waits 10 s for a lock, and has at least a second left for its last try.
 constexpr std::chrono::seconds kLockWait{5};
+constexpr std::chrono::milliseconds kLastTryWait{500};
 
 Refusal refusal_for(Obstacle obstacle) {
     return obstacle == Obstacle::kDiskFull ? Refusal::kDiskFull : Refusal::kNotWritable;
@@ -90,6 +91,10 @@ void Callers::submit(const Submit& input, Obstacle obstacle) {
     pending.caller = input.caller;
     pending.process = input.process;
     pending.temporary = input.temporary;
+    const auto* const cut = std::get_if<Truncate>(&input.change);
+    pending.empties = cut != nullptr && cut->size == 0;
+    pending.first_try =
+        tries_.note(input.change, input.process, storage_->state().tree(), context_->now());
     if (options.local) {
         apply_local(pending);
     }
@@ -374,9 +379,11 @@ Callers::Due Callers::due_by_disks(const PendingOperation& pending) const {
     }
     const auto way = ha_.gives_way_at(*record, pending.since, epoch.turns(), now);
     const bool waits = !way || context_->before(*way);
-    if (takes_lock) {
-        // It is granted in the end, since after ETIMEDOUT nobody would release it.
-        const Instant end = std::min(pending.since, disks_->behind_since()) + kLockWait;
+    // After ETIMEDOUT nobody would release the lock, or write the emptied file's new content.
+    if (takes_lock || pending.empties) {
+        const Instant by_tries = std::max(pending.first_try.value_or(pending.since) + kLockWait,
+                                          pending.since + kLastTryWait);
+        const Instant end = std::min(by_tries, disks_->behind_since() + kLockWait);
         return waits && context_->before(end) ? Due::kWait : Due::kResult;
     }
     return waits ? Due::kWait : Due::kTimeout;

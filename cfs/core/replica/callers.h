@@ -6,6 +6,7 @@
 
 #include "cfs/core/replica/disk_watch.h"
 #include "cfs/core/replica/ha_needs.h"
+#include "cfs/core/replica/lock_tries.h"
 #include "cfs/core/replica/pending_operations.h"
 #include "cfs/core/replica/replica_gathering.h"
 #include "cfs/core/replica/storage.h"
@@ -86,6 +87,7 @@ class Callers {
     const WriteHold* hold_;
     const DiskWatch* disks_;
     HaNeeds ha_;
+    LockTries tries_;
     PendingOperations pending_;
     Gathering gathering_;
     std::uint64_t number_ = 0;          // of the last operation

@@ -23,19 +23,21 @@ struct PendingOperation {
     std::optional<std::uint64_t> ticket;  // absent: this replica's own, nobody waits for it
     OperationId id;
     std::vector<std::byte> operation;
-    totem::Instant since;               // when it was asked for
-    bool sent = false;                  // ever: from then on it may happen
-    std::optional<totem::Instant> out;  // when it was sent in this epoch
-    std::uint64_t turn = 0;             // of this epoch; 0: not delivered in it
-    std::optional<Outcome> outcome;     // applied in this epoch
-    bool forgotten = false;             // too old to tell what became of it
-    bool earlier = false;               // it was an earlier epoch that had it first
-    std::uint64_t caller = 0;           // as in Submit
-    bool abandoned = false;             // its caller has ended
-    std::vector<std::byte> stand_in;    // of a Put: sent while a member cannot read that
-    std::uint32_t process = 0;          // as in Submit
-    bool temporary = false;             // likewise
-    bool awaits_disks = false;          // in this epoch, it is durable only if backlogs count
+    totem::Instant since;                       // when it was asked for
+    bool sent = false;                          // ever: from then on it may happen
+    std::optional<totem::Instant> out;          // when it was sent in this epoch
+    std::uint64_t turn = 0;                     // of this epoch; 0: not delivered in it
+    std::optional<Outcome> outcome;             // applied in this epoch
+    bool forgotten = false;                     // too old to tell what became of it
+    bool earlier = false;                       // it was an earlier epoch that had it first
+    std::uint64_t caller = 0;                   // as in Submit
+    bool abandoned = false;                     // its caller has ended
+    std::vector<std::byte> stand_in;            // of a Put: sent while a member cannot read that
+    std::uint32_t process = 0;                  // as in Submit
+    bool temporary = false;                     // likewise
+    bool empties = false;                       // it truncates a file to nothing
+    std::optional<totem::Instant> first_try{};  // of a lock that its process has tried before
+    bool awaits_disks = false;  // in this epoch, it is durable only if backlogs count
 };
 
 class PendingOperations {
