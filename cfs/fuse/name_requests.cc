@@ -171,7 +171,7 @@ void NameRequests::rename(fuse_req_t request, Place from, Place to, unsigned fla
                       flags == RENAME_NOREPLACE};
     if (flags != 0 && flags != RENAME_NOREPLACE) {
         fuse_reply_err(request, EINVAL);
-    } else if (is_virtual(from)) {
+    } else if (is_virtual(from)) {  // NOLINT(bugprone-branch-clone): the order of errors counts
         fuse_reply_err(request, EACCES);
     } else if (makes_overlong_path(*view, change)) {
         fuse_reply_err(request, ENAMETOOLONG);

@@ -69,6 +69,7 @@ const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
     if (known_.falls_short(node) || known_.falls_short(other)) {
         return "votes that a node does not know of";
     }
+    // NOLINTNEXTLINE(readability-suspicious-call-argument): either node may be the removed one
     if (has_missed_both_removals(node, other) || has_missed_both_removals(other, node)) {
         return "a removed node with a removed device";
     }

@@ -82,12 +82,12 @@ class Quick(SlowLineTest):
     def fetched_kib(self, node):
         """What `pvecm status` on `node` says that node 3 has fetched."""
         text = self.lab.run(node, PVECM, "status", check=False)
+        self.assertNotIn("its mount at /etc/pve does not answer", text)
         found = re.search(r"catching up, (\d+) of about (\d+) KiB fetched", text)
         return int(found[1]) if found and 900 < int(found[2]) < 1300 else 0
 
     def shows_progress(self):
         first = wait_for("progress on node 3", lambda: self.fetched_kib(3), 15)
-        self.assertNotIn("does not answer", self.lab.run(3, PVECM, "explain", check=False))
         wait_for("more progress on node 1", lambda: self.fetched_kib(1) > first, 15)
         self.assertIn("cfsd on node3 is catching up",
                       self.lab.run(2, PVECM, "explain", check=False))
