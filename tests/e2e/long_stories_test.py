@@ -90,11 +90,11 @@ class TwoQuorateRings(Story):
         # The two others part first, since node 1 would take the file of their majority.
         lab.lab("partition", "1", "2", "3")
         lab.wait_members([3], 60, quorate=False)
-        lab.lab("heal", "2", "1,3")
         self.stop(1)
         draft = self.edit_by_hand(1, WITHOUT_2)
         lab.wait_members([1], 60)
         self.override(3)
+        lab.lab("heal", "2", "1,3")
         self.assert_merged(draft)
         # Only node 1 has written, so its tree stays, and the corosync.conf in it.
         self.wait_runs([1, 3], forced)
