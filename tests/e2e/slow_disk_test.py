@@ -270,13 +270,29 @@ class Watchdog(slow_disk_lab.SlowDiskTest):
         self.assert_gaps(ALL, 15)
         self.assert_all_writes_stay()
 
-    def test_many_new_guests(self):
+
+@harness.long_only
+class ManyNewGuests(slow_disk_lab.SlowDiskTest):
+    def create(self, *options):
+        """Returns what has failed."""
+        self.begin(3, *options)
         self.syncs_take(100, *ALL)
         began = harness.now()
         self.run_load("guests")
         wait_for("120 guests", lambda: all(len(self.steps(node, "guests")) == 40 for node in ALL), 300)
-        harness.record("slow disk", "120 guests", "%.0f s" % (harness.now() - began))
-        self.assert_no_failure("guests")
+        failed = [result for node in ALL for _, result in self.steps(node, "guests") if result != "ok"]
+        harness.record("slow disk", "120 guests " + self._testMethodName[5:],
+                       "%.0f s, %d failed" % (harness.now() - began, len(failed)))
+        return failed
+
+    def test_from_memory(self):
+        self.assertEqual(self.create(FROM_MEMORY), [])
+
+    def test_on_the_disks(self):
+        """A lock is held while its writes wait, so all ten tries of another node can find it taken."""
+        failed = self.create()
+        self.assertLessEqual(set(failed), {"ETIME"})
+        self.assertLessEqual(len(failed), 6)
 
 
 @harness.long_only

@@ -72,17 +72,16 @@ class MountRaces : public Mounted {
 };
 
 TEST_F(MountRaces, OneOfTwoEqualRenamesSucceeds) {
-    for (const bool directory : {false, true}) {
-        for (const bool other_parent : {false, true}) {
-            for (const bool cached_target : {false, true}) {
-                SCOPED_TRACE(::testing::Message() << directory << other_parent << cached_target);
-                std::size_t answers = 0;
-                while (has_one_winner({directory, other_parent, cached_target}, answers)) {
-                    ++answers;
-                }
-                EXPECT_GE(answers, 3U);  // both directories, and the source
-            }
+    for (unsigned kind = 0; kind < 8; ++kind) {
+        const bool directory = (kind & 1U) != 0;
+        const bool other_parent = (kind & 2U) != 0;
+        const bool cached_target = (kind & 4U) != 0;
+        SCOPED_TRACE(::testing::Message() << directory << other_parent << cached_target);
+        std::size_t answers = 0;
+        while (has_one_winner({directory, other_parent, cached_target}, answers)) {
+            ++answers;
         }
+        EXPECT_GE(answers, 3U);  // both directories, and the source
     }
 }
 
