@@ -30,9 +30,18 @@ void Lease::on(const Started& event) {
 }
 
 void Lease::on(const ConfigLoaded& event) {
+    const std::uint32_t node = event.where.node;
+    const bool new_votes = !votes_.of(node).same_votes(event.config);
     votes_.on(event);
     known_.on(event);
     needs_fencing_ = needs_fencing_ || needs_fencing(options_, event.config);
+    // A ring that has quorum by an override gains it anew by the votes that it edits meanwhile.
+    const bool overridden = overridden_.any_of(nodes_[node].view.members);
+    for (auto& by : nodes_[node].left_out_by) {
+        if (new_votes && overridden && by && has_ended(*by, node)) {
+            by.reset();
+        }
+    }
 }
 
 void Lease::on(const QuorumInput& event) {

@@ -40,13 +40,13 @@ bool TwoSides::counts(std::uint32_t node) const {
     return view.members != 0 && !view.synchronising;
 }
 
-bool TwoSides::has_missed_both_removals(std::uint32_t node, std::uint32_t other) const {
+bool TwoSides::has_missed_device_removal(std::uint32_t node, std::uint32_t other) const {
     const ClusterConfig& own = votes_.of(node);
     const ClusterConfig& theirs = votes_.of(other);
     const NodeMask members = nodes_[node].members;
-    return own.device_votes != 0 && 2 * own.votes_of(members) <= own.total() &&
+    return own.device_votes != 0 && 2 * own.votes_of(members) == own.node_votes() &&
            theirs.version > own.version && theirs.device_votes == 0 &&
-           (theirs.listed & members) == 0;
+           2 * theirs.votes_of(members) < theirs.node_votes();
 }
 
 const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
@@ -69,9 +69,8 @@ const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
     if (known_.falls_short(node) || known_.falls_short(other)) {
         return "votes that a node does not know of";
     }
-    // NOLINTNEXTLINE(readability-suspicious-call-argument): either node may be the removed one
-    if (has_missed_both_removals(node, other) || has_missed_both_removals(other, node)) {
-        return "a removed node with a removed device";
+    if (has_missed_device_removal(node, other) || has_missed_device_removal(other, node)) {
+        return "a half that has missed the removal of the device";
     }
     return votes_.allow_two_sides(node, other) ? "files with other votes" : nullptr;
 }

@@ -8,8 +8,8 @@
 // Exempt are nodes whose votes are lowered by such an option or by an administrator's
 // command, a ring whose file differs by an edit under an override, and a node that was
 // paused for so long that the arbiter gave its vote away. So is a node that does not know of all
-// votes, and a removed one with the vote of a removed device. Only the options exempt
-// ReturnedNodes.
+// votes, and a half that has missed both the removal of the device and an edit of votes. Only the
+// options exempt ReturnedNodes.
 #pragma once
 
 #include <vector>
@@ -52,8 +52,8 @@ class TwoSides : public Checker {
     void check_known_votes(const QuorumView& view);
     // It is in a synchronised ring that no member has left.
     [[nodiscard]] bool counts(std::uint32_t node) const;
-    // Its ring needs the device, and the later file of `other` has neither that nor those nodes.
-    [[nodiscard]] bool has_missed_both_removals(std::uint32_t node, std::uint32_t other) const;
+    // Its ring is a half with the device. The later file of `other` has none, and gives it less.
+    [[nodiscard]] bool has_missed_device_removal(std::uint32_t node, std::uint32_t other) const;
     // Why both may be quorate in different rings, or null.
     [[nodiscard]] const char* excuse(std::uint32_t node, std::uint32_t other) const;
 
