@@ -69,6 +69,7 @@ const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
     if (known_.falls_short(node) || known_.falls_short(other)) {
         return "votes that a node does not know of";
     }
+    // NOLINTNEXTLINE(readability-suspicious-call-argument): either ring may be that half
     if (has_missed_device_removal(node, other) || has_missed_device_removal(other, node)) {
         return "a half that has missed the removal of the device";
     }

@@ -5,7 +5,7 @@ import re
 import unittest
 
 from convergence_lab import WITHOUT, Convergence
-from harness import long_only
+from harness import long_only, wait_for
 from machines import CONF
 
 TWO_VOTES = "/nodeid: 1$/,/}/s/quorum_votes: 1/quorum_votes: 2/"
@@ -33,9 +33,10 @@ class OneHost(Convergence):
         lab.start_daemons(1)
         advice = self.assert_undone([1, 2, 3], text, edited)
 
-        lab.shell(1, re.search(r"pvecm config apply \S+", advice)[0])
+        lab.shell(1, "\n".join(re.search(r"(pvecm config apply \S+) .*?(rm \S+)", advice).groups()))
         self.assertIn("quorum_votes: 2", self.file(1))
         self.converge([1, 2, 3], self.file(1))
+        wait_for("the warning's end", lambda: COPY not in lab.attempt(1, "pvecm", "health")[1], 30)
 
     def test_a_restart_before_the_raised_votes_are_undone(self):
         lab = self.start(3)
