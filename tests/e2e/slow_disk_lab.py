@@ -54,6 +54,8 @@ class SlowDiskTest(proxmox_lab.ProxmoxTest):
     def stall_and_write_as_ha(self, contents, *nodes):
         """The manager on node 1 changes these files in a stall, which leaves them in the backlogs. None deletes one."""
         self.in_mount(1, "mkdir -p priv/lock")
+        self.spread(1, *nodes)
+        self.end_stall(*nodes)  # with files_disk_wait: 0, even the cluster's first files may be only in memory yet
         self.syncs_take(FOR_EVER, *nodes)
         self.lab.run(1, *changer(contents, "ha_manager_lock"))
         self.spread(1, *nodes)
