@@ -1,6 +1,7 @@
 // Each invariant of the leases fires, and those of quarantine that its own test does not reach.
 #include "totem/link/leases.h"
 
+#include <algorithm>
 #include <array>
 
 #include <gtest/gtest.h>
@@ -95,6 +96,7 @@ TEST(Leases, TheGrants) {
          [](Granted& g) { g.leases.on_ring(kNow, kRing - 1, std::array{kSelf}, g.out); }},
         {"a reload has dropped a grant",
          [](Granted& g) {
+             g.leases.on_ring(kNow, kRing + 4, std::array{kSelf}, g.out);
              g.peer().granted_until = {};
              g.settings.config.nodes = {kSelf, kAbsent};
              g.leases.reconfigure(kNow);
@@ -114,6 +116,28 @@ TEST(Leases, TheGrants) {
              g.leases.check_entries(kNow);
          }},
     });
+}
+
+TEST(Leases, StayInForceWhenASilentMemberIsListedAgain) {
+    for (const bool joins_meanwhile : {false, true}) {
+        Granted g;
+        const NodeId node = joins_meanwhile ? kAbsent : kPeer;
+        const Instant later = kNow + 10s;
+        g.leases.set_candidates(std::array{kSelf, kPeer, kAbsent});
+        std::erase(g.settings.config.nodes, node);
+        g.leases.reconfigure(later);
+        if (joins_meanwhile) {
+            g.leases.on_ring(later, kRing + 4, std::array{kSelf, kPeer, kAbsent}, g.out);
+        }
+        g.settings = settings_of_three();
+        g.leases.reconfigure(later);
+
+        const auto grants = g.leases.take_grants(later);
+        const auto grant = std::ranges::find(grants, node, &Grant::grantor);
+        ASSERT_NE(grant, grants.end()) << joins_meanwhile;
+        EXPECT_LE(grant->until, later);
+        EXPECT_EQ(g.leases.broken_invariant(), std::nullopt);
+    }
 }
 
 // The votes of the same ring, whose quorum depends on the peer's grant.

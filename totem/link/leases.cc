@@ -46,8 +46,11 @@ void Leases::reconfigure(Instant now) {
         entry.held_until =
             std::min<Instant>(entry.held_until, now + std::max(kRequestMax, config.detection));
     }
+    // A member may be listed again. If it then counted as one without leases, a quorum that has
+    // ended would return.
     std::erase_if(entries_, [now](const Entry& entry) {
-        return !entry.listed && std::max(entry.granted_until, entry.inherited_until) <= now;
+        return !entry.listed && !entry.member_since && !entry.candidate &&
+               std::max(entry.granted_until, entry.inherited_until) <= now;
     });
     for (const NodeId node : config.nodes) {
         if (node != config.self && find(node) == nullptr) {
