@@ -1,4 +1,4 @@
-// Scenario files that people write (docs/admin/scenarios.md), read into an Experiment.
+// Scenario files that people write (docs/reference/scenario-format.md), read into an Experiment.
 #pragma once
 
 #include <string>
