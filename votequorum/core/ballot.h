@@ -18,6 +18,7 @@
 #include "totem/group/state_hash.h"
 #include "votequorum/core/arithmetic.h"
 #include "votequorum/core/former_votes.h"
+#include "votequorum/core/last_quorum.h"
 #include "votequorum/core/lowering.h"
 #include "votequorum/core/messages.h"
 #include "votequorum/core/options.h"
@@ -165,12 +166,8 @@ class Ballot {
     Votes threshold_ = 1;
     bool quorate_ = false;
     bool suspended_ = false;  // only while quorate_
-    // Of the last settled ring in which this node was quorate, and of all rings since then that
-    // assume_completed() was told of: their members, and the tie-breaking node of each. kNoNode: no
-    // half can win.
-    std::vector<totem::NodeId> quorate_members_;
-    std::vector<totem::NodeId> deciders_;
-    Votes assumed_votes_ = 0;  // of such a ring, until the next decide()
+    LastQuorum last_quorum_;
+    Votes assumed_votes_ = 0;  // of a ring that assume_completed() was told of, until decide()
     bool waiting_ = false;
     bool wait_due_ = false;  // waiting_, unless the next settled ring has quorum
     std::optional<FormerVotes> former_;
