@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "totem/core/types.h"
+#include "totem/group/state_hash.h"
 
 namespace votequorum {
 
@@ -26,9 +27,21 @@ class LastQuorum {
         }
     }
 
+    // Others have gone on without this node. Its half then wins no tie until it is in a new ring.
+    void set_left_behind(bool left_behind) noexcept { left_behind_ = left_behind; }
+
+    // Whether the tie-breaking node of each ring is among `present` (ascending).
+    [[nodiscard]] bool is_decided_for(std::span<const totem::NodeId> present) const {
+        return !left_behind_ && std::ranges::all_of(deciders_, [present](totem::NodeId node) {
+            return std::ranges::binary_search(present, node);
+        });
+    }
+
     [[nodiscard]] const std::vector<totem::NodeId>& members() const noexcept { return members_; }
-    // kNoNode stands for a ring without one.
-    [[nodiscard]] const std::vector<totem::NodeId>& deciders() const noexcept { return deciders_; }
+
+    void hash(totem::group::StateHash& hasher) const {
+        hasher.add(std::span(members_)).add(std::span(deciders_)).add(left_behind_ ? 1U : 0U);
+    }
 
   private:
     static void add_once(std::vector<totem::NodeId>& nodes, totem::NodeId node) {
@@ -38,7 +51,8 @@ class LastQuorum {
     }
 
     std::vector<totem::NodeId> members_;
-    std::vector<totem::NodeId> deciders_;
+    std::vector<totem::NodeId> deciders_;  // kNoNode stands for a ring without one
+    bool left_behind_ = false;
 };
 
 }  // namespace votequorum
