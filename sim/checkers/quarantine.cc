@@ -90,9 +90,25 @@ void Quarantine::on(const ContactChanged& event) {
     const NodeMask peer = mask_of_ids({&event.peer, 1});
     if (event.value == 0) {
         applies("L23");
-    } else if (applies("L21") && (peer & sound_) != 0) {
+        return;
+    }
+    Node& node = nodes_[count_of(peer - 1)];
+    const bool resumes = event.where.at < node.may_resume_until;
+    if (applies("L21", resumes ? "a suspended quarantine" : nullptr) && (peer & sound_) != 0) {
         violate(event.where, "L21",
                 "quarantines " + members_text(peer) + ", whose line has not failed");
+    }
+    node.may_last_until = event.where.at + kQuarantineEndsWithin;
+}
+
+// A quarantine is suspended while the others need its node for quorum, which looks like its end.
+void Quarantine::on(const QuorumView& event) {
+    recovery_.on(event);
+    for (std::uint32_t index = 0; index < nodes_.size(); ++index) {
+        if (!event.quorate && !event.synchronising && event.members != 0 &&
+            (event.members & mask_of(index)) == 0) {
+            nodes_[index].may_resume_until = nodes_[index].may_last_until;
+        }
     }
 }
 

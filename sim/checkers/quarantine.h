@@ -29,7 +29,7 @@ class Quarantine : public Conditional {
     void on(const ContactChanged& event) override;
     void on(const StateChanged& event) override;
     void on(const Configured& event) override { recovery_.on(event); }
-    void on(const QuorumView& event) override { recovery_.on(event); }
+    void on(const QuorumView& event) override;
     void on(const QuorumInput& event) override { recovery_.on(event); }
     void on(const ConfigLoaded& event) override { recovery_.on(event); }
     void on(const FileStatus& event) override;
@@ -42,7 +42,9 @@ class Quarantine : public Conditional {
     struct Node {
         Instant wrote_at{};
         Instant judged_from{};
-        std::size_t in_step = 0;  // replicas, while it is writable without an override
+        Instant may_last_until{};    // its last quarantine
+        Instant may_resume_until{};  // the same, if that was suspended for want of quorum
+        std::size_t in_step = 0;     // replicas, while it is writable without an override
     };
 
     void on_resume(Instant now) override;

@@ -2,6 +2,7 @@
 // all its nodes run is confirmed.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <optional>
@@ -38,6 +39,9 @@ class ConfirmationCheck : public Checker {
         Node& node = nodes_[event.where.node];
         const bool unaided = !node.loaded.empty() && event.expected >= node.loaded.back().total();
         const bool kept = node.had_own_quorum && event.node_ring == node.view.node_ring;
+        if (event.node_ring != node.view.node_ring) {
+            node.in_majority_until = {};
+        }
         node.had_own_quorum = event.quorate && !event.synchronising && (unaided || kept);
         node.view = event;
     }
@@ -51,6 +55,9 @@ class ConfirmationCheck : public Checker {
                 base.expected_in_cmap != 0 ? base.expected_in_cmap : expected_votes_;
             if (node.view.expected >= base.total() || node.had_own_quorum ||
                 2 * votes > base.total() || (stated != 0 && 2 * votes > stated)) {
+                node.in_majority_until = event.where.at + kRingReadEvery;
+            }
+            if (event.where.at < node.in_majority_until) {
                 loaded_in_majority_.insert(event.config.identity());
             }
         }
@@ -88,8 +95,12 @@ class ConfirmationCheck : public Checker {
     }
 
   private:
+    static constexpr std::chrono::milliseconds kRingReadEvery{1500};
+
     struct Node {
         QuorumView view;
+        // An override hides that a reload has ended the majority, until the ring is read again.
+        Instant in_majority_until{};
         bool had_own_quorum = false;  // in this ring and by these votes, before any override
         std::vector<ClusterConfig> loaded;
         // The last of them that it has confirmed. The record of that may not outlast a restart.
