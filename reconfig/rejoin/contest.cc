@@ -15,30 +15,14 @@ bool may_contest(const Standing& edited, const Standing& older) {
            lists_members(older, edited);
 }
 
-// Such an edit has kept its config_version, or has changed the node list. One that is not stored
-// yet may still become forced.
-bool is_lone_draft_of(const Standing& edited, const Standing& older) {
-    return edited.is_draft() && edited.stored && !edited.committed && edited.members.size() == 1 &&
-           edited.confirmed.version <= older.file.version;
-}
-
 // No node can tell a majority that was off from one that has worked and rebooted since. Either
 // makes the edit needless, and cfsd decides whose files stay.
 //
 // A successor loses even without quorum. Otherwise the first of its nodes to yield would leave the
 // others behind, and one that has rebooted would stay out.
 bool is_overruled(const Standing& edited, const Standing& older) {
-    if (!may_contest(edited, older) || older.quorum != Quorum::kMajority ||
-        must_yield(older, edited, false)) {
-        return false;
-    }
-    if (relate(older, edited) == Relation::kLaterForced) {
-        return true;
-    }
-    const bool overtaken =
-        is_forked_from(edited, older) && relate(edited, older) == Relation::kLater;
-    return edited.quorum != Quorum::kNone && older.is_confirmed() &&
-           !is_forked_from(older, edited) && (overtaken || is_lone_draft_of(edited, older));
+    return may_contest(edited, older) && older.quorum == Quorum::kMajority &&
+           !must_yield(older, edited, false) && relate(older, edited) == Relation::kLaterForced;
 }
 
 // Both rings together might lack quorum by the older file.
