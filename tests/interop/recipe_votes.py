@@ -97,6 +97,16 @@ ROWS = [
     Row("cut_off_node_removes_device_and_later_dies", PAIR,
         [cut([2], [1, QNETD]), work(1), remove_device(2), writable(2), mend(), settle(), off(2)], heals=True),
 
+    # A node has missed the removal of the device, and gets its vote when it returns.
+    Row("half_misses_votes_and_removal_of_device", PAIR,
+        [off(2), edit(1, SHARED, votes(1, 2)),
+         by_stack(sh(1, "pvecm qdevice remove -yes"),
+                  [edit(1, SHARED, without_device()), sh(1, "systemctl stop corosync-qdevice"), reload(1)]),
+         work(1), cut([2], [1]), boot(2), writable(2)], heals=True, mixed=(2,)),
+    Row("half_misses_removal_of_device_and_of_itself_by_hand", PAIR,
+        [off(2), remove_device(1), edit(1, HOST, without_node(2)), restart(1), work(1), boot(2), pause(20)],
+        mixed=(2,)),
+
     # Each host's file is edited, and the nodes restart in turn. In the end, node 1 needs its new votes.
     Row("votes_raised_on_each_host", THREE,
         [work(1, 2, 3), edit([1, 2, 3], HOST, votes(1, 3)), restart_in_turn(1, 2, 3), settle(), off(2, 3)], heals=True),
