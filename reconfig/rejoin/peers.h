@@ -64,4 +64,8 @@ struct Peer {
 
 using Peers = std::map<NodeId, Peer>;
 
+// Makes `peers` the other nodes that `own` lists. `dropped` keeps the members that it omits. One
+// that is listed again gets its standing back, or it would pass for a corosync until it answers.
+void follow_list(const Standing& own, NodeId self, Peers& peers, Peers& dropped);
+
 }  // namespace reconfig::rejoin
