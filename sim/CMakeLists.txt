@@ -54,6 +54,7 @@ quorate_shell(sim_machines
     node/store_host.cc
     cluster/administrator.cc cluster/arbiter.cc cluster/fault_injector.cc cluster/quorum_device.cc
     cluster/link_move.cc cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc cluster/sleepers.cc cluster/images.cc cluster/plan_check.cc
+    cluster/true_versions.cc
     cluster/device_steps.cc cluster/layout.cc
     node/config_host.cc node/config_text.cc node/tree_config.cc workload/pmxcfs_program.cc workload/ha_service.cc
     DEPENDS sim_model cfs_config reconfig_change reconfig_rejoin totem_config totem_doors votequorum_doors totem_seal)

@@ -52,7 +52,10 @@ void ConfigReloads::on(const ConfigLoaded& event) {
     if (!event.reload) {
         node.former_version = event.config.version;
     } else if (!before.same_votes(event.config)) {
-        node.former_version = std::min(before.version, event.config.version);
+        // The expected votes rise with a reload's message, which a broken ring holds back.
+        const bool pending = node.view.members != 0 && node.view.expected < before.total();
+        node.former_version = std::min(
+            {pending ? node.former_version : before.version, before.version, event.config.version});
         node.loaded_at = event.where.at;
         Ring& ring = rings_[node.view.node_ring];
         ring.orderly = ring.orderly && !node.view.synchronising && !node.leaves_ring;
@@ -130,8 +133,15 @@ void ConfigReloads::check_kept(const QuorumView& view, const Ring& ring) {
     const bool waited = std::ranges::any_of(ring.files, [&](const ClusterConfig& file) {
         return was_awaited_in_vain(file, view, ring);
     });
-    const char* const excuse = waited && !view.keeps_votes() ? "a member that loads late" : nullptr;
-    if (applies("K7", excuse) && !view.keeps_votes()) {
+    // The device's vote ends at once, and the expected votes fall only with the reload's message.
+    const auto expects_more = [&view](const ClusterConfig& file) {
+        return view.expected > file.total();
+    };
+    const bool stale = std::ranges::all_of(ring.files, expects_more) &&
+                       ring.files.front().device_votes > nodes_[view.where.node].file.device_votes;
+    const char* excuse = waited ? "a member that loads late" : nullptr;
+    excuse = stale ? "the expected votes of an earlier file" : excuse;
+    if (applies("K7", view.keeps_votes() ? nullptr : excuse) && !view.keeps_votes()) {
         violate(view.where, "K7",
                 "a reload has cost " + members_text(view.members) +
                     " the quorum that they have by each file");

@@ -6,6 +6,7 @@
 
 #include "cfs/core/config/config_file.h"
 #include "reconfig/change/device_removal.h"
+#include "sim/cluster/true_versions.h"
 #include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
@@ -177,20 +178,7 @@ PlanTruth ConfigEditor::truth(std::uint32_t index, const ClusterConfig& from,
         truth.behind = truth.members & ~mask_of_ids(status.synced);
         truth.epoch_open = !status.override_epoch && status.epoch_votes == from.node_votes();
     }
-    const auto ring = ring_state_of(on.config_host()->core()->setup(), on.stack()->ring_services());
-    for (std::uint32_t other = 0; other < nodes_->size(); ++other) {
-        const SimNode& host = node(other);
-        // It has run the file, and only the synchronisation will tell that a crash has undone that.
-        const auto* const known = ring.find(id_of(other));
-        const bool untold =
-            on.stack()->stack().synchronising() && known != nullptr && known->version >= to.version;
-        truth.stored |= host.config_host()->synced_version() >= from.version ? mask_of(other) : 0;
-        if (host.alive() && host.configuration() && on.configuration() &&
-            host.configuration()->ring == on.configuration()->ring &&
-            host.stack()->config().version < to.version && !untold) {
-            truth.outdated |= mask_of(other) & truth.members & to.listed;
-        }
-    }
+    note_versions(*nodes_, index, truth);
     return truth;
 }
 

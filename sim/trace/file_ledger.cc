@@ -313,12 +313,15 @@ void FileLedger::on(const FileVotes& event) {
     const NodeMask removed = quorum.listed & ~event.config->listed;
     // Nodes with a majority were removed under an override, in one edit or in several, and may go
     // on as a cluster of their own.
-    const auto loses_majority = [&event](const FileQuorum& before) {
-        const NodeMask gone = ~event.config->listed;
-        return before.majority(gone) && (!before.half(gone) || before.auto_tie_breaker);
-    };
-    // So may a running half with the tie-breaker, if only one node is left.
+    // So may a running half with the tie-breaker, if only one node is left. After an override, it
+    // is enough that the half breaks the replicas' tie, since it acknowledges writes alone until
+    // then.
     const bool last = count_of(event.config->listed) == 1 && (removed & quorum.group) != 0;
+    const auto loses_majority = [&event, last](const FileQuorum& before) {
+        const NodeMask gone = ~event.config->listed;
+        return before.majority(gone) &&
+               (!before.half(gone) || before.auto_tie_breaker || (last && event.config->rival));
+    };
     if ((event.config->rival || last) &&
         (loses_majority(quorum) || loses_majority(replicas_.at(event.where.node).regular))) {
         trusted_ = false;
