@@ -93,6 +93,13 @@ std::vector<CpgTable::Entry> remote_processes(const CpgTable& table, NodeId self
 
 }  // namespace
 
+std::size_t cpg_bytes_before_payload(std::uint16_t function) {
+    if (function == kPartialMcast) {
+        return kPartialHeadBytes;
+    }
+    return function == kMcast ? kMcastHeadBytes : 0;
+}
+
 // ---- local processes
 // ------------------------------------------------------------------------------
 

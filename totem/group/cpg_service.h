@@ -136,4 +136,7 @@ class CpgService final : public Service {
     std::map<NodeId, std::set<Claim>> joinlists_;
 };
 
+// In a message of this function, from its service header on. 0 if it carries nothing of a client.
+[[nodiscard]] std::size_t cpg_bytes_before_payload(std::uint16_t function);
+
 }  // namespace totem::group

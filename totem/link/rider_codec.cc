@@ -31,13 +31,17 @@ void flip_header(const RingId& ring, Padded& frame) {
     std::ranges::transform(blank, frame, frame.begin(), std::bit_xor<>());
 }
 
-// Bit i: byte i of the group is not zero.
-std::uint8_t tag_of(Bytes group) {
-    unsigned tag = 0;
-    for (std::size_t i = 0; i < kGroupBytes; ++i) {
-        tag |= (group[i] != std::byte{0} ? 1U : 0U) << i;
+// For each group. Bit i: its byte i travels.
+using Tags = std::array<std::uint8_t, kRiderBytesMax / kGroupBytes>;
+
+Tags tags_of(Bytes frame, const HeaderBytes& headers) {
+    Tags tags{};
+    for (std::size_t at = 0; at < frame.size(); ++at) {
+        const bool header = at < kDataHeaderBytes || headers[at - kDataHeaderBytes];
+        const unsigned travels = !header || frame[at] != std::byte{0} ? 1 : 0;
+        tags[at / kGroupBytes] |= static_cast<std::uint8_t>(travels << (at % kGroupBytes));
     }
-    return static_cast<std::uint8_t>(tag);
+    return tags;
 }
 
 // Empty if the bytes are no rider.
@@ -63,26 +67,26 @@ FrameRef unpack(FramePool& pool, const RingId& ring, ByteReader& in) {
 
 }  // namespace
 
-Rider make_rider(FramePool& pool, const DataHeader& header, FrameRef frame) {
+Rider make_rider(FramePool& pool, const DataHeader& header, FrameRef frame,
+                 FindHeaders find_headers) {
     const std::size_t size = frame.size();
     TOTEM_CHECK(size <= kRiderBytesMax);
     Padded padded{};
     copy_bytes(frame.bytes(), padded);
     flip_header(header.ring, padded);
-    const auto group = [&padded](std::size_t at) { return Bytes(padded).subspan(at, kGroupBytes); };
+    const Tags tags =
+        tags_of(Bytes(padded).first(size), find_headers(frame.bytes().subspan(kDataHeaderBytes)));
     std::array<std::byte, 2 * kRiderBytesMax> packed{};
     std::size_t used = sizeof(std::uint16_t);
     ByteWriter(packed).u16(static_cast<std::uint16_t>(size));
     for (std::size_t at = 0; at < size; at += kGroupBytes) {
-        const std::uint8_t tag = tag_of(group(at));
+        const std::uint8_t tag = tags[at / kGroupBytes];
         packed[used++] = std::byte{tag};
-        for (const std::byte byte : group(at)) {
-            packed[used] = byte;
-            used += byte != std::byte{0} ? 1 : 0;
+        for (unsigned bits = tag; bits != 0; bits &= bits - 1) {
+            packed[used++] = padded[at + static_cast<std::size_t>(std::countr_zero(bits))];
         }
         std::uint8_t more = 0;
-        for (; tag == 0 && at + kGroupBytes < size && tag_of(group(at + kGroupBytes)) == 0;
-             ++more) {
+        for (; tag == 0 && at + kGroupBytes < size && tags[at / kGroupBytes + 1] == 0; ++more) {
             at += kGroupBytes;
         }
         if (tag == 0) {

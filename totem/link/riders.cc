@@ -58,21 +58,23 @@ bool Riders::fit(const OrfToken& token) const {
                              router_->smallest_limit()});
 }
 
-bool Riders::board_all(std::span<const Datagram> frames, const OrfToken& token) {
+bool Riders::board_all(std::span<const Datagram> frames, const OrfToken& token,
+                       FindHeaders find_headers) {
     const std::size_t before = aboard_.size();
     const bool all = std::ranges::all_of(frames, [&](const Datagram& datagram) {
         const auto header = decode_data_header(datagram.body.bytes());
         if (header->encapsulated || datagram.body.size() > kRiderBytesMax) {
             return false;
         }
-        aboard_.push_back(make_rider(*pool_, *header, datagram.body));
+        aboard_.push_back(make_rider(*pool_, *header, datagram.body, find_headers));
         return fit(token);
     });
     aboard_.resize(all ? aboard_.size() : before);
     return all;
 }
 
-std::span<const Datagram> Riders::board(Instant now, std::span<const Datagram> step) {
+std::span<const Datagram> Riders::board(Instant now, std::span<const Datagram> step,
+                                        FindHeaders find_headers) {
     const auto last = std::ranges::find_if(step, is_token);
     if (last == step.begin() || last == step.end() || last->to == settings_->config.self ||
         settings_->config.multicast || slow_for_ >= kSlowFor) {
@@ -94,7 +96,7 @@ std::span<const Datagram> Riders::board(Instant now, std::span<const Datagram> s
     drop_arrived(*token, last->to);
     const bool unheard = outsiders_ && (!multicast_at_ || now - *multicast_at_ >= kMulticastEvery);
     const bool alone = token->seq - sent_.seq == frames.size();
-    if (!unheard && !alone && board_all(frames, *token)) {
+    if (!unheard && !alone && board_all(frames, *token, find_headers)) {
         return frames;
     }
     multicast_at_ = now;

@@ -38,7 +38,8 @@ class Riders {
     [[nodiscard]] std::span<const Rider> unload(const FrameRef& frame, const OrfToken& token);
     // Takes the new frames of a token visit, all or none, from the datagrams of one step of the
     // ring. Returns those that it took, which the owner must not send.
-    [[nodiscard]] std::span<const Datagram> board(Instant now, std::span<const Datagram> step);
+    [[nodiscard]] std::span<const Datagram> board(Instant now, std::span<const Datagram> step,
+                                                  FindHeaders find_headers);
     // A token that leaves for the first time, with its riders. Any that no longer fit are
     // multicast.
     [[nodiscard]] Datagram load(Instant now, const Datagram& datagram, const OrfToken& token,
@@ -48,7 +49,8 @@ class Riders {
     void drop_arrived(const OrfToken& token, NodeId successor);
     void time_rotation(Instant now, const OrfToken& token);
     [[nodiscard]] bool fit(const OrfToken& token) const;
-    [[nodiscard]] bool board_all(std::span<const Datagram> frames, const OrfToken& token);
+    [[nodiscard]] bool board_all(std::span<const Datagram> frames, const OrfToken& token,
+                                 FindHeaders find_headers);
 
     const Settings* settings_;
     Router* router_;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tests/fuzz/target.h"
+#include "totem/group/packed_headers.h"
 #include "totem/link/frames.h"
 #include "totem/link/rider_codec.h"
 
@@ -71,7 +72,8 @@ void decode_loaded_token(Bytes bytes) {
     std::vector<totem::link::Rider> riders;
     decode_riders(pool, pool.copy(bytes), *token, riders);
     for (const totem::link::Rider& rider : riders) {
-        const std::array packed{totem::link::make_rider(pool, rider.header, rider.frame)};
+        const std::array packed{
+            totem::link::make_rider(pool, rider.header, rider.frame, totem::group::packed_headers)};
         std::vector<totem::link::Rider> again;
         const Bytes bare = bytes.first(totem::link::bare_size(*token));
         decode_riders(pool, encode_riders(pool, bare, packed), *token, again);
@@ -89,7 +91,8 @@ Buffer loaded_token() {
         .from = token.from, .system_from = token.from, .seq = token.seq, .ring = token.ring};
     totem::FrameRef data = pool.copy(Buffer(200));
     totem::encode_data_header(header, data.writable().first<totem::kDataHeaderBytes>());
-    const std::vector riders(2, totem::link::make_rider(pool, header, data));
+    const std::vector riders(
+        2, totem::link::make_rider(pool, header, data, totem::group::packed_headers));
     const totem::FrameRef frame = encode_riders(pool, encode(pool, token).bytes(), riders);
     return {frame.bytes().begin(), frame.bytes().end()};
 }

@@ -19,6 +19,8 @@ bool same_bytes(const FrameRef& a, const FrameRef& b) {
     return std::ranges::equal(a.bytes(), b.bytes());
 }
 
+totem::link::HeaderBytes all_headers(totem::Bytes /*data*/) { return ~totem::link::HeaderBytes(); }
+
 // Plays the ring above the link layers of four nodes. Node 1 has the token first.
 class Circle : public Fabric {
   public:
@@ -54,7 +56,7 @@ class Circle : public Fabric {
         datagrams.push_back({.to = NodeId{next}, .body = token(++visits_, seq_)});
         sent.clear();
         step(node, [&](auto& layer, auto& out) {
-            const std::size_t riding = layer.riders().board(now(), datagrams).size();
+            const std::size_t riding = layer.riders().board(now(), datagrams, all_headers).size();
             for (const Datagram& datagram : std::span(datagrams).subspan(riding)) {
                 layer.send(now(), datagram, out);
             }
@@ -227,7 +229,7 @@ class RiderCodec : public ::testing::Test {
             byte = static_cast<std::byte>(dice_.below(8) < zeros ? 0 : 1 + dice_.below(255));
         }
         return totem::link::make_rider(fabric_.pool(), *totem::decode_data_header(frame.bytes()),
-                                       frame);
+                                       frame, all_headers);
     }
     FrameRef loaded(const std::vector<Rider>& riders, std::uint32_t seq = 1) {
         return encode_riders(fabric_.pool(), fabric_.token(1, seq).bytes(), riders);
