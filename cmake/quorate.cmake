@@ -110,7 +110,8 @@ endfunction()
 
 option(QUORATE_COVERAGE "Count the lines of the cores that run, for gcov" OFF)
 
-# quorate_core(NAME SOURCES... [DEPENDS targets...]): a pure room: no exceptions, no RTTI, std only.
+# quorate_core(NAME SOURCES... [DEPENDS targets...]): a pure room: no exceptions, no RTTI, and of libraries
+# only functions that do no I/O and always give the same result.
 # Under sanitizers RTTI stays, since UBSan's vptr check needs it.
 function(quorate_core name)
     quorate_shell(${name} ${ARGN})

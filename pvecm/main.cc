@@ -12,6 +12,7 @@
 #include "pvecm/remote/login.h"
 #include "pvecm/system/system_daemons.h"
 #include "pvecm/system_host.h"
+#include "totem/net/seal_key.h"
 #include "totemctl/health/ring_query.h"
 
 // NOLINTNEXTLINE(bugprone-exception-escape): only of lack of memory
@@ -21,6 +22,7 @@ int main(int argc, char** argv) {
             words.size() == 1 ? pvecm::Login::answer_for_ssh(words[0]) : std::nullopt) {
         return *status;
     }
+    totem::net::start_sodium();
     const auto caller = pvecm::dialog::Caller::of_process();
     pvecm::ClientDoors doors;
     pvecm::SystemHost host;

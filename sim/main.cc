@@ -17,6 +17,7 @@
 #include "sim/scenario/profile_list.h"
 #include "sim/scenario/shrink.h"
 #include "sim/scenario/workers.h"
+#include "totem/net/seal_key.h"
 
 namespace {
 
@@ -196,6 +197,7 @@ int execute(const CLI::App& command, Arguments& arguments, const std::string& li
 
 // NOLINTNEXTLINE(bugprone-exception-escape): it ends the run
 int main(int argc, char** argv) {
+    totem::net::start_sodium();
     CLI::App app{
         "Runs Quorate's own protocol code on simulated machines and networks. Needs no root."};
     app.set_version_flag("--version", QUORATE_VERSION);

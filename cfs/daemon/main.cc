@@ -14,6 +14,7 @@
 #include "cfs/daemon/pmxcfs/takeover.h"
 #include "cfs/daemon/precedence.h"
 #include "totem/host/boot.h"
+#include "totem/net/seal_key.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/last_words.h"
 #include "totem/process/process.h"
@@ -73,6 +74,7 @@ int start(const CommandLine& line, totem::process::Log& log) {
 
 int run(int argc, char** argv) {
     totem::process::open_closed_streams();
+    totem::net::start_sodium();
     const auto parsed = parse_command_line(argc, argv);
     if (const auto* exit = std::get_if<CommandLineExit>(&parsed)) {
         return exit->status;

@@ -99,20 +99,19 @@ std::string foreign_owner(const std::string& path, const struct stat& status) {
     return {};
 }
 
-// Ready before the first use of the library, whoever comes first.
-void start_library() {
+}  // namespace
+
+void start_sodium() {
     static const bool started = sodium_init() >= 0;
     TOTEM_CHECK(started);
 }
-
-}  // namespace
 
 // ---- memory and file --------------------------------------------------------------------------
 
 void SecretBytes::Free::operator()(std::byte* memory) const noexcept { sodium_free(memory); }
 
 SecretBytes::SecretBytes(std::size_t size) : size_(size) {
-    start_library();
+    start_sodium();
     memory_.reset(static_cast<std::byte*>(sodium_malloc(size)));
     TOTEM_CHECK(memory_ != nullptr);
     sodium_memzero(memory_.get(), size);
@@ -208,7 +207,7 @@ ClusterKey ClusterKey::copy() const {
 }
 
 bool available(Suite suite) {
-    start_library();
+    start_sodium();
     return suite == Suite::kChaCha20Poly1305 || crypto_aead_aes256gcm_is_available() == 1;
 }
 

@@ -21,6 +21,9 @@
 
 namespace totem::net {
 
+// Lets libsodium choose the fastest code for this processor. A program that hashes calls it first.
+void start_sodium();
+
 // Bytes in memory of libsodium: not swapped out, between guard pages, wiped at the end. Move only.
 class SecretBytes {
   public:

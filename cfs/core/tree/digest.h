@@ -3,6 +3,8 @@
 // A set is compared by the sum of its members' digests: the sum does not depend on order, and one
 // member changes it by one addition and one subtraction. Each of the four words is summed by
 // itself, modulo 2^64.
+//
+// The hash is libsodium's. It gives the same digests before sodium_init(), only more slowly.
 #pragma once
 
 #include <array>
@@ -10,6 +12,8 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+
+#include <sodium/crypto_generichash_blake2b.h>
 
 namespace cfs {
 
@@ -53,14 +57,7 @@ class Hasher {
     [[nodiscard]] Digest finish() noexcept;
 
   private:
-    static constexpr std::size_t kBlock = 128;
-
-    void compress(bool last) noexcept;
-
-    std::array<std::uint64_t, 8> state_{};
-    std::array<std::byte, kBlock> block_{};
-    std::size_t filled_ = 0;
-    std::uint64_t hashed_ = 0;  // bytes; no input of ours reaches 2^64
+    crypto_generichash_blake2b_state state_{};
 };
 
 }  // namespace cfs
