@@ -55,7 +55,7 @@ void DuplicateIdWatch::begin_probation() {
     timer_.async_wait([this](const boost::system::error_code& error) {
         if (!error && !established_) {
             refuse_("Nodeid " + std::to_string(raw(self_)) + " is in use by " +
-                    rival_->to_string() +
+                    net::text_with_zone(*rival_) +
                     " and no ring has let this node in: exiting. The nodelist in corosync.conf "
                     "must be the same on all nodes");
         }

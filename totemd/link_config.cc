@@ -9,22 +9,6 @@
 
 namespace totem::daemon {
 
-net::IpAddress to_net(const config::IpAddress& address) {
-    net::IpAddress result;
-    if (address.is_unspecified()) {
-        return result;  // empty: the link learns it
-    }
-    result.family = address.is_v4() ? net::IpAddress::Family::kV4 : net::IpAddress::Family::kV6;
-    result.bytes = address.bytes;
-    result.scope = address.scope;
-    return result;
-}
-
-config::IpAddress to_config(const net::IpAddress& address) {
-    const bool v4 = address.family == net::IpAddress::Family::kV4;
-    return {v4 ? config::IpAddress::Family::kV4 : config::IpAddress::Family::kV6, address.bytes, 0};
-}
-
 namespace {
 
 net::LinkConfig link_config(const config::ResolvedConfig& resolved, std::size_t index) {
@@ -34,16 +18,16 @@ net::LinkConfig link_config(const config::ResolvedConfig& resolved, std::size_t 
     link.transport = resolved.transport == config::Transport::kUdp ? net::Transport::kUdp
                                                                    : net::Transport::kUdpu;
     link.self = resolved.self;
-    link.local = to_net(network.local);
+    link.local = network.local;
     link.port = network.port;
     for (const config::ResolvedNode& node : resolved.nodes) {
-        link.peers.push_back({node.id, to_net(node.addresses.at(index))});
+        link.peers.push_back({node.id, node.addresses.at(index)});
     }
     link.block_unlisted_ips = resolved.block_unlisted_ips;
     link.downcheck = std::chrono::milliseconds(resolved.timers.downcheck);
     link.on_thread_start = [] { process::become_helper("totemd-link"); };
     if (network.multicast) {
-        link.group = to_net(*network.multicast);
+        link.group = *network.multicast;
     }
     link.broadcast = network.broadcast;
     link.ttl = network.ttl;

@@ -12,10 +12,6 @@
 
 namespace totem::daemon {
 
-[[nodiscard]] net::IpAddress to_net(const config::IpAddress& address);
-// Without the scope.
-[[nodiscard]] config::IpAddress to_config(const net::IpAddress& address);
-
 [[nodiscard]] std::vector<net::LinkConfig> link_configs(const config::ResolvedConfig& resolved);
 // Without the compression model, the protection and the incarnation.
 [[nodiscard]] knet::Config knet_config(const Configuration& configuration);

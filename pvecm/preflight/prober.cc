@@ -22,10 +22,6 @@ constexpr std::size_t kProbeBytes = 18;
 constexpr std::size_t kDelaysMax = 4096;
 constexpr int kSparePorts = 7;
 
-bool is_ipv4(const net::IpAddress& address) {
-    return address.family == net::IpAddress::Family::kV4;
-}
-
 void switch_on(const net::FileDescriptor& socket, int level, int name, int value = 1) {
     ::setsockopt(socket.get(), level, name, &value, sizeof value);
 }
@@ -52,11 +48,11 @@ std::optional<std::string> Prober::open(Options options) {
     net::IpAddress local = options_.addresses.at(options_.self);
     const unsigned interface = net::interface_of(local).value_or(net::InterfaceState{}).index;
     for (net::IpAddress& address : options_.addresses) {
-        address.scope = address.is_link_local_v6() ? interface : 0;
+        address.scope = address.needs_scope() ? interface : 0;
     }
     local = options_.addresses[options_.self];
     // No cluster name yields these groups.
-    const auto group = *net::IpAddress::parse(is_ipv4(local) ? "239.255.54.5" : "ff15::5405:0:1");
+    const auto group = *net::IpAddress::parse(local.is_v4() ? "239.255.54.5" : "ff15::5405:0:1");
     port_ = options_.port;
     auto unicast = net::open_socket(local, port_, {});
     while (!unicast && unicast.error().code == EADDRINUSE && port_ < options_.port + kSparePorts) {
@@ -67,14 +63,15 @@ std::optional<std::string> Prober::open(Options options) {
     for (const auto* opened : {&unicast, &multicast, &sender}) {
         if (!*opened) {
             return "cannot open UDP port " + std::to_string(options_.port) + " on " +
-                   local.to_string() + ": " + std::generic_category().message(opened->error().code);
+                   net::text_with_zone(local) + ": " +
+                   std::generic_category().message(opened->error().code);
         }
     }
     unicast_ = std::move(*unicast);
     multicast_ = std::move(*multicast);
     sender_ = std::move(*sender);
     switch_on(unicast_, SOL_SOCKET, SO_TIMESTAMPNS);
-    if (is_ipv4(local)) {
+    if (local.is_v4()) {
         switch_on(sender_, IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_PROBE);
     } else {
         switch_on(sender_, IPPROTO_IPV6, IPV6_MTU_DISCOVER, IPV6_PMTUDISC_PROBE);
@@ -99,7 +96,7 @@ void Prober::set_ports(const std::vector<std::uint16_t>& ports) {
     }
 }
 
-std::size_t Prober::header_bytes() const { return is_ipv4(options_.addresses.front()) ? 28 : 48; }
+std::size_t Prober::header_bytes() const { return options_.addresses.front().is_v4() ? 28 : 48; }
 
 void Prober::send(Probe probe, std::size_t bytes) {
     std::vector<std::byte> datagram(std::max(bytes, header_bytes() + kProbeBytes) - header_bytes());

@@ -15,7 +15,7 @@ TEST(LinkConfig, AddressThatTheNodelistLacksIsLeftToBeLearnt) {
     peer.addresses = {config::IpAddress::v4(0x0A000002), config::IpAddress{}};
     const std::vector<net::LinkConfig> links = link_configs(resolved);
     EXPECT_EQ(links.at(0).peers.at(0).address.to_string(), "10.0.0.2");
-    EXPECT_TRUE(links.at(1).peers.at(0).address.empty());
+    EXPECT_TRUE(links.at(1).peers.at(0).address.is_unspecified());
 }
 
 }  // namespace

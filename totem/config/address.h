@@ -1,4 +1,4 @@
-// IP addresses as they stand in a configuration file: text in, bytes out, without any resolver.
+// IP addresses without ports: text in, bytes out, without any resolver.
 //
 // Source: config.md 10; RFC 4291 section 2.2 and RFC 5952 (text of IPv6).
 #pragma once

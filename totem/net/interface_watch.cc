@@ -48,8 +48,7 @@ constexpr std::chrono::milliseconds kLookGap{20};
         return true;
     }
     // All of 127/8 is local though only 127.0.0.1 is listed.
-    return address.family == IpAddress::Family::kV4 && found.family == IpAddress::Family::kV4 &&
-           address.is_loopback() && found.is_loopback();
+    return address.is_loopback_v4() && found.is_loopback_v4();
 }
 
 // By name. Empty if the kernel cannot be asked.

@@ -14,22 +14,17 @@ namespace {
 constexpr IpAddress kBroadcast{IpAddress::Family::kV4, {255, 255, 255, 255}, 0};
 constexpr IpAddress kAnyV6{IpAddress::Family::kV6, {}, 0};
 
-// A socket that is bound to such a group is tied to one interface for good.
-[[nodiscard]] bool has_link_scope(const IpAddress& group) {
-    return group.family == IpAddress::Family::kV6 && (group.bytes[1] & 0x0FU) <= 2;
-}
-
 }  // namespace
 
 Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
-    if (config.local.empty() || config.port < 2) {
+    if (config.local.is_unspecified() || config.port < 2) {
         return Unexpected{LinkError{"link without a local address or port", EINVAL}};
     }
     LinkSockets sockets;
     sockets.link_ = config.link;
     IpAddress& local = sockets.local_;
-    local = config.local.is_link_local_v6() ? config.local : config.local.without_scope();
-    if (local.is_link_local_v6() && local.scope == 0) {
+    local = config.local.needs_scope() ? config.local : config.local.without_scope();
+    if (local.needs_scope() && local.scope == 0) {
         local.scope = interface_of(local).value_or(InterfaceState{}).index;
         if (local.scope == 0) {
             const std::string text = local.to_string();
@@ -60,13 +55,14 @@ std::optional<LinkError> LinkSockets::open_multicast(const LinkConfig& config) {
     // The interface is always that of the local address, whatever scope the group names.
     group_ = config.broadcast ? kBroadcast : config.group.without_scope();
     if (group_.family != local_.family || (!config.broadcast && !group_.is_multicast())) {
-        return error(group_.to_string() + " is no multicast address for " + local_.to_string(),
+        return error(group_.to_string() + " is no multicast address for " + text_with_zone(local_),
                      EINVAL);
     }
     ttl_ = config.ttl;
     options_.broadcast = config.broadcast;
     sending_port_ = static_cast<std::uint16_t>(config.port - 1);
-    if (auto failed = bind(multicast_, has_link_scope(group_) ? kAnyV6 : group_, config.port)) {
+    // A socket that is bound to a group of link-local scope is tied to one interface for good.
+    if (auto failed = bind(multicast_, group_.needs_scope() ? kAnyV6 : group_, config.port)) {
         return failed;
     }
     // Keeps frames of other links out until the interface is known. The interface watch repeats
@@ -83,8 +79,9 @@ std::optional<LinkError> LinkSockets::bind(FileDescriptor& socket, const IpAddre
         return std::nullopt;
     }
     const SocketError& failed = opened.error();
-    return error("cannot open UDP socket " + address.to_string() + " port " + std::to_string(port) +
-                     ": " + failed.call + ": " + std::generic_category().message(failed.code),
+    return error("cannot open UDP socket " + text_with_zone(address) + " port " +
+                     std::to_string(port) + ": " + failed.call + ": " +
+                     std::generic_category().message(failed.code),
                  failed.code);
 }
 
@@ -93,7 +90,7 @@ LinkError LinkSockets::error(const std::string& text, int code) const {
 }
 
 std::optional<MulticastSockets> LinkSockets::multicast_sockets() const {
-    if (group_.empty()) {
+    if (group_.is_unspecified()) {
         return std::nullopt;
     }
     return MulticastSockets{sender_.get(), multicast_.get(), group_, ttl_};

@@ -18,7 +18,7 @@ constexpr std::byte kFirstLinkLayerType{64};
 
 // The interface that the node list names for a peer is one of the peer's host.
 [[nodiscard]] IpAddress on_link_of(const IpAddress& local, IpAddress address) {
-    if (address.is_link_local_v6() && local.scope != 0) {
+    if (address.needs_scope() && local.scope != 0) {
         address.scope = local.scope;
     }
     return address;
@@ -50,7 +50,7 @@ void PeerTable::assign(std::span<const Peer> peers, const Peer& self, std::uint1
     port_ = port;
     destinations_.clear();
     for (const Peer& peer : peers) {
-        const bool configured = !peer.address.empty();
+        const bool configured = !peer.address.is_unspecified();
         if (peer.node == self_ || (configured && peer.address.family != self.address.family)) {
             continue;
         }
@@ -74,7 +74,7 @@ void PeerTable::index_addresses() {
     by_address_.clear();
     for (std::size_t i = 0; i < entries_.size(); ++i) {
         destinations_[i].address = to_socket_address(entries_[i].address, port_);
-        if (!entries_[i].address.empty()) {
+        if (!entries_[i].address.is_unspecified()) {
             by_address_.push_back(&entries_[i]);
         }
     }
@@ -107,7 +107,7 @@ PeerTable::Entry* PeerTable::claimant(const Origin& origin, NodeId named) {
 
 void PeerTable::learn(Origin& origin, bool fresh) {
     if (origin.claimant != nullptr &&
-        (fresh || (origin.claimant->address.empty() && origin.listed == nullptr))) {
+        (fresh || (origin.claimant->address.is_unspecified() && origin.listed == nullptr))) {
         learn(*origin.claimant, origin.address);
         origin.listed = origin.claimant;
     }
@@ -127,7 +127,7 @@ void PeerTable::learn(Entry& entry, const IpAddress& source) {
 
 std::optional<IpAddress> PeerTable::address_of(NodeId node) const {
     const auto index = index_of(node);
-    if (!index || entries_[*index].address.empty()) {
+    if (!index || entries_[*index].address.is_unspecified()) {
         return std::nullopt;
     }
     return entries_[*index].address;

@@ -45,7 +45,7 @@ class PeerTable {
     // Pointers to entries are valid until the next assign().
     struct Entry {
         NodeId node = kNoNode;
-        IpAddress address;        // empty: not learnt yet
+        IpAddress address;        // unspecified: not learnt yet
         bool configured = false;  // the address is from the node list and never changes
         // Until then the node at this address counts as one that uses another node's id.
         Clock::time_point posing_until;

@@ -324,7 +324,8 @@ bool UdpLink::Impl::check_plain(Received& received, Origin origin) {
         return true;
     }
     if (origin.listed == nullptr) {
-        const bool awaited = origin.claimant != nullptr && origin.claimant->address.empty();
+        const bool awaited =
+            origin.claimant != nullptr && origin.claimant->address.is_unspecified();
         if (!awaited) {
             count_unlisted(origin.address);
         }
@@ -430,7 +431,7 @@ void UdpLink::Impl::send_to(IpAddress address, std::span<const std::byte> datagr
     }
     FrameRef frame = pool_.allocate(datagram.size());
     std::ranges::copy(datagram, frame.writable().begin());
-    address.scope = address.is_link_local_v6() ? config_.local.scope : 0;
+    address.scope = address.needs_scope() ? config_.local.scope : 0;
     Destination unlisted{to_socket_address(address, config_.port), {}, 0};
     const PeerTable::Entry* listed = peers_.at(address);
     queue_.add({}, std::move(frame),

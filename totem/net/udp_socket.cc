@@ -91,9 +91,7 @@ void raise_buffers(int fd) {
     return nullptr;
 }
 
-}  // namespace
-
-SocketAddress to_socket_address(const IpAddress& address, std::uint16_t port) {
+SocketAddress socket_address_of(const IpAddress& address, std::uint16_t port) {
     SocketAddress result;
     if (address.family == IpAddress::Family::kV4) {
         sockaddr_in v4{};
@@ -102,7 +100,7 @@ SocketAddress to_socket_address(const IpAddress& address, std::uint16_t port) {
         v4.sin_addr = to_in_addr(address);
         std::memcpy(&result.storage, &v4, sizeof v4);
         result.size = sizeof v4;
-    } else if (address.family == IpAddress::Family::kV6) {
+    } else {
         sockaddr_in6 v6{};
         v6.sin6_family = AF_INET6;
         v6.sin6_port = htons(port);
@@ -112,6 +110,12 @@ SocketAddress to_socket_address(const IpAddress& address, std::uint16_t port) {
         result.size = sizeof v6;
     }
     return result;
+}
+
+}  // namespace
+
+SocketAddress to_socket_address(const IpAddress& address, std::uint16_t port) {
+    return address.is_unspecified() ? SocketAddress{} : socket_address_of(address, port);
 }
 
 IpAddress from_socket_address(const sockaddr_storage& storage) {
@@ -141,7 +145,7 @@ Result<FileDescriptor, SocketError> open_socket(const IpAddress& address, std::u
     if (const char* failed = set_common(socket.get(), address.family, options)) {
         return Unexpected{SocketError{failed, errno}};
     }
-    const SocketAddress target = to_socket_address(address, port);
+    const SocketAddress target = socket_address_of(address, port);
     // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as sockets have it
     const auto* name = reinterpret_cast<const sockaddr*>(&target.storage);
     if (::bind(socket.get(), name, target.size) != 0) {

@@ -19,6 +19,7 @@ struct SocketAddress {
     sockaddr_storage storage{};
     socklen_t size = 0;
 };
+// Of size 0 for an unspecified address, which the kernel would take for this host.
 [[nodiscard]] SocketAddress to_socket_address(const IpAddress& address, std::uint16_t port);
 // kNone for a family that is neither IPv4 nor IPv6.
 [[nodiscard]] IpAddress from_socket_address(const sockaddr_storage& storage);

@@ -29,7 +29,7 @@ void LinkWatch::look(std::chrono::steady_clock::time_point now, const net::LinkS
         }
     };
     if (std::exchange(unlisted_, stats.unlisted_source) != stats.unlisted_source) {
-        const std::string source = stats.last_unlisted.to_string();
+        const std::string source = net::text_with_zone(stats.last_unlisted);
         tell(strangers_, std::hash<std::string_view>{}(source),
              fmt::format("Frames from {} are dropped: the nodelist has no such address", source));
     }

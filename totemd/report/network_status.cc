@@ -29,7 +29,8 @@ std::optional<ipc::KnetNodeStatus> NetworkStatus::knet_status(NodeId node) const
         const bool own = node == port.config().self;
         const net::UdpLink* network = networks_->find(own ? port.config().links.front().id : link);
         const auto text = [network](NodeId of) {
-            return network->address_of(of).value_or(net::IpAddress{}).to_string();
+            const auto address = network->address_of(of);
+            return address ? net::text_with_zone(*address) : "none";
         };
         status.reachable = status.reachable || state.connected;
         status.links.push_back(

@@ -28,7 +28,12 @@ namespace totem::net::test {
 inline IpAddress ip(std::string_view text) {
     const auto address = IpAddress::parse(text);
     EXPECT_TRUE(address.has_value()) << text;
-    return address.value_or(IpAddress{});
+    IpAddress scoped = address.value_or(IpAddress{});
+    if (const std::string zone(config::zone_of(text)); !zone.empty()) {
+        scoped.scope = if_nametoindex(zone.c_str());
+        EXPECT_NE(scoped.scope, 0U) << text;
+    }
+    return scoped;
 }
 
 enum class Type : std::uint8_t {

@@ -401,14 +401,16 @@ TEST_F(UdpuLink, RefusesAGroupThatIsNone) {
 TEST(IpAddress, ReadsAndWritesNumericTextOnly) {
     EXPECT_EQ(ip("10.0.0.1").to_string(), "10.0.0.1");
     EXPECT_EQ(ip("FD00:0::1").to_string(), "fd00::1");
-    for (const char* bad : {"", "node1", "10.0.0", "10.0.0.1/8", "fe80::1%no-such-if", "1::2::3"}) {
+    EXPECT_EQ(totem::net::text_with_zone(ip("fe80::1%lo")), "fe80::1%lo");
+    EXPECT_EQ(to_socket_address(IpAddress{}, 5405).size, 0U);
+    for (const char* bad : {"", "node1", "10.0.0", "10.0.0.1/8", "fd00::1%lo", "1::2::3"}) {
         EXPECT_FALSE(IpAddress::parse(bad).has_value()) << bad;
     }
     EXPECT_TRUE(ip("239.192.1.2").is_multicast());
     EXPECT_TRUE(ip("ff15::1").is_multicast());
     EXPECT_FALSE(ip("192.168.1.2").is_multicast());
     EXPECT_TRUE(ip("::1").is_loopback());
-    EXPECT_TRUE(ip("fe80::1").is_link_local_v6());
+    EXPECT_TRUE(ip("fe80::1").needs_scope());
 }
 
 }  // namespace
