@@ -20,20 +20,6 @@ using totem::net::FileDescriptor;
 
 std::string reason(int error) { return std::generic_category().message(error); }
 
-bool write_all(int fd, std::span<const std::byte> bytes) {
-    while (!bytes.empty()) {
-        const ssize_t written = ::write(fd, bytes.data(), bytes.size());
-        if (written < 0 && errno == EINTR) {
-            continue;
-        }
-        if (written <= 0) {
-            return false;
-        }
-        bytes = bytes.subspan(static_cast<std::size_t>(written));
-    }
-    return true;
-}
-
 // The file under its passing name; the name is gone when this is.
 class Draft {
   public:
@@ -52,7 +38,7 @@ class Draft {
     // False with errno set; nothing is under `path` then.
     [[nodiscard]] bool publish(const std::string& path, unsigned mode,
                                std::span<const std::byte> bytes) const {
-        return file_.get() >= 0 && write_all(file_.get(), bytes) &&
+        return file_.get() >= 0 && totem::net::write_all(file_.get(), bytes) &&
                ::fchmod(file_.get(), mode) == 0 && ::fsync(file_.get()) == 0 &&
                ::link(name_.c_str(), path.c_str()) == 0;
     }

@@ -16,17 +16,6 @@ namespace cfs {
 
 namespace {
 
-bool append_to(int file, Bytes rest) {
-    while (!rest.empty()) {
-        const ssize_t written = ::write(file, rest.data(), rest.size());
-        if (written < 0) {
-            return false;
-        }
-        rest = rest.subspan(static_cast<std::size_t>(written));
-    }
-    return true;
-}
-
 // A missing file is empty. Of one beyond the limit only a byte is read, which is no backlog.
 bool read_backlog(const std::string& path, std::vector<std::byte>& bytes) {
     const totem::net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
@@ -91,13 +80,13 @@ std::optional<StoreError> BacklogFile::flush(const Replay& replay, Store& store)
 
 bool BacklogFile::write(const Backlog::WriteFile& write) {
     if (write.append) {
-        return append_to(file_.get(), write.bytes);
+        return totem::net::write_all(file_.get(), write.bytes);
     }
     const std::string fresh = path_ + ".new";
     ::unlink(fresh.c_str());
     file_ = totem::net::FileDescriptor(
         ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR));
-    if (file_.valid() && append_to(file_.get(), write.bytes) &&
+    if (file_.valid() && totem::net::write_all(file_.get(), write.bytes) &&
         std::rename(fresh.c_str(), path_.c_str()) == 0) {
         return true;
     }

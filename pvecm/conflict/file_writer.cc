@@ -59,17 +59,6 @@ std::string draft_name(const std::string& path, std::string_view content) {
     return ".restore.tmp." + std::to_string(hash(path + '/' + std::to_string(hash(content))));
 }
 
-bool write_content(const FileDescriptor& file, std::string_view bytes) {
-    while (!bytes.empty()) {
-        const ssize_t written = ::write(file.get(), bytes.data(), bytes.size());
-        if (written <= 0) {
-            return false;
-        }
-        bytes.remove_prefix(static_cast<std::size_t>(written));
-    }
-    return true;
-}
-
 }  // namespace
 
 FileWriter::Directory FileWriter::open_parent(const std::string& path) const {
@@ -139,7 +128,8 @@ int FileWriter::write(const std::string& path, std::string_view content, Mode mo
         return (copies_ && !closed) || ::fchmod(file.get(), closed ? 0600 : 0640) == 0;
     };
     // Further up, the draft lacks the protection of the file's own directory.
-    if (file.valid() && set_mode(mode.owner_only || near != path) && write_content(file, content) &&
+    if (file.valid() && set_mode(mode.owner_only || near != path) &&
+        totem::net::write_all(file.get(), content) &&
         ::renameat2(place->get(), draft.c_str(), parent->get(), last_name(path).c_str(),
                     mode.replaces ? 0 : RENAME_NOREPLACE) == 0) {
         return near == path || set_mode(mode.owner_only) ? 0 : errno;

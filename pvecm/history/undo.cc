@@ -22,14 +22,7 @@ namespace action = cfs::control::action;
 constexpr std::chrono::seconds kDiffTimeout{60};
 
 bool write_whole(const FileDescriptor& file, std::string_view bytes) {
-    while (file.valid() && !bytes.empty()) {
-        const ssize_t written = ::write(file.get(), bytes.data(), bytes.size());
-        if (written <= 0) {
-            return false;
-        }
-        bytes.remove_prefix(static_cast<std::size_t>(written));
-    }
-    return file.valid();
+    return file.valid() && totem::net::write_all(file.get(), bytes);
 }
 
 std::string path_for_child(const FileDescriptor& file) {

@@ -15,17 +15,6 @@ namespace totem::host {
 
 namespace {
 
-bool write_all(int fd, std::string_view rest) {
-    while (!rest.empty()) {
-        const ssize_t written = ::write(fd, rest.data(), rest.size());
-        if (written < 0) {
-            return false;
-        }
-        rest.remove_prefix(static_cast<std::size_t>(written));
-    }
-    return true;
-}
-
 bool sync_within(int fd, SyncWait wait) {
     if (!wait) {
         return ::fsync(fd) == 0;
@@ -55,7 +44,7 @@ int write_synced(const std::string& path, std::string_view text, const FileAcces
     }
     // The owner first: a change of it takes bits of the mode away.
     const bool written = ::fchown(fd, access.user, access.group) == 0 &&
-                         ::fchmod(fd, access.mode) == 0 && write_all(fd, text) &&
+                         ::fchmod(fd, access.mode) == 0 && net::write_all(fd, text) &&
                          sync_within(fd, wait);
     const int error = written ? 0 : errno;
     ::close(fd);

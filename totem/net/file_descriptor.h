@@ -1,6 +1,9 @@
 // FileDescriptor: owns one descriptor of the kernel and closes it. Source: close(2).
 #pragma once
 
+#include <cstddef>
+#include <span>
+#include <string_view>
 #include <utility>
 
 namespace totem::net {
@@ -26,5 +29,11 @@ class FileDescriptor {
   private:
     int fd_ = -1;
 };
+
+// Goes on after a partial or an interrupted write. False with errno set.
+[[nodiscard]] bool write_all(int fd, std::span<const std::byte> bytes);
+[[nodiscard]] inline bool write_all(int fd, std::string_view text) {
+    return write_all(fd, std::as_bytes(std::span(text)));
+}
 
 }  // namespace totem::net

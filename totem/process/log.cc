@@ -25,6 +25,7 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include "totem/net/file_descriptor.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/log_routes.h"
 
@@ -104,11 +105,13 @@ class LogFile {
     [[nodiscard]] int fd() const { return fd_; }
 
     // A line about the file itself: not one of those that it should hold.
-    void write_aside(const std::string& line) const { static_cast<void>(write_all(line)); }
+    void write_aside(const std::string& line) const {
+        static_cast<void>(net::write_all(fd_, line));
+    }
     // What an administrator should know of it, once each time that it begins or ends; mostly empty.
     [[nodiscard]] std::string write(const std::string& line) {
         const auto before = std::chrono::steady_clock::now();
-        const int code = write_all(line);
+        const int code = net::write_all(fd_, line) ? 0 : errno;
         const std::chrono::duration<double> took = std::chrono::steady_clock::now() - before;
         if (code != 0) {
             const bool first = lost_++ == 0;
@@ -128,18 +131,6 @@ class LogFile {
     }
 
   private:
-    // 0, or why a part of it could not be written.
-    [[nodiscard]] int write_all(std::string_view rest) const {
-        while (!rest.empty()) {
-            const ssize_t written = ::write(fd_, rest.data(), rest.size());
-            if (written < 0) {
-                return errno;
-            }
-            rest.remove_prefix(static_cast<std::size_t>(written));
-        }
-        return 0;
-    }
-
     const std::string path_;
     int fd_;
     std::size_t lost_ = 0;  // lines, since the last that was written
