@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
+#include <boost/algorithm/string/join.hpp>
 #include <climits>
 
 #include "totemctl/engine/cfg.h"
@@ -210,7 +211,7 @@ int show_addresses(const Cfg& cfg, const Wish& wish) {
         return complain("Could not get node address for nodeid " +
                         std::to_string(totem::raw(wish.node)));
     }
-    std::cout << (wish.json ? json_text(addresses) : joined(addresses)) << '\n';
+    std::cout << (wish.json ? json_text(addresses) : boost::join(addresses, " ")) << '\n';
     return kDone;
 }
 

@@ -4,6 +4,8 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include <boost/algorithm/string/join.hpp>
+
 #include "totemctl/map_text.h"
 #include "totemctl/tools.h"
 
@@ -25,7 +27,7 @@ std::string process_row(const GroupProcess& process, const NodeAddresses& addres
     std::array<char, 64> numbers{};
     std::snprintf(numbers.data(), numbers.size(), "\t\t%10u\t%10u (", process.pid,
                   totem::raw(process.node));
-    return numbers.data() + joined(addresses_of(addresses, process.node)) + ")\n";
+    return numbers.data() + boost::join(addresses_of(addresses, process.node), " ") + ")\n";
 }
 
 }  // namespace

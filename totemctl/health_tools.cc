@@ -5,6 +5,8 @@
 #include <iostream>
 #include <unistd.h>
 
+#include <boost/algorithm/string/join.hpp>
+
 #include "totem/host/boot.h"
 #include "totemctl/engine/map_keys.h"
 #include "totemctl/engine/quorum_doors.h"
@@ -165,7 +167,7 @@ int run_notify(Arguments& arguments) {
         std::cout << help << '\n';
         return kDone;
     }
-    const std::string verb = found == -1 ? joined(arguments.rest()) : "";
+    const std::string verb = found == -1 ? boost::join(arguments.rest(), " ") : "";
     if (verb != "on" && verb != "off" && verb != "status" && verb != "test" && verb != "run") {
         return misused(help);
     }

@@ -43,8 +43,6 @@ struct Tool {
 
 // A line on stderr; gives kFailed.
 int complain(std::string_view text);
-// "10.0.0.1 10.0.1.1"
-[[nodiscard]] std::string joined(const std::vector<std::string>& words);
 // What is no UTF-8 is replaced. `indent` -1: in one line.
 [[nodiscard]] std::string json_text(const nlohmann::ordered_json& json, int indent = 2);
 

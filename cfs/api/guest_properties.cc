@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include <boost/algorithm/string/trim.hpp>
+
 #include "cfs/core/status/utf8.h"
 
 namespace cfs::api {
@@ -15,16 +17,7 @@ constexpr std::string_view kOpening = "{\n";
 constexpr std::string_view kBetweenGuests = ",\n";
 constexpr std::string_view kClosing = "\n}\n";
 
-std::string_view trimmed(std::string_view text) {
-    const auto is_space = [](char c) { return c == ' ' || (c >= '\t' && c <= '\r'); };
-    while (!text.empty() && is_space(text.front())) {
-        text.remove_prefix(1);
-    }
-    while (!text.empty() && is_space(text.back())) {
-        text.remove_suffix(1);
-    }
-    return text;
-}
+bool is_blank(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
 // Bytes that are not UTF-8 are replaced: one bad file must not make the whole answer unreadable.
 void append_quoted(std::string& out, std::string_view text) {
@@ -87,7 +80,8 @@ class PartWriter {
         for (std::size_t i = 0; i < names_->size(); ++i) {
             const std::string& name = (*names_)[i];
             if (line.size() > name.size() && line[name.size()] == ':' && line.starts_with(name)) {
-                const std::string_view value = trimmed(line.substr(name.size() + 1));
+                const std::string_view value =
+                    boost::trim_copy_if(line.substr(name.size() + 1), is_blank);
                 values_[i] = value.empty() ? values_[i] : value;
                 return;
             }

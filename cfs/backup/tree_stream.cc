@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <cstring>
+#include <iterator>
 #include <utility>
+
+#include <boost/algorithm/hex.hpp>
 
 #include "cfs/core/replica/imported.h"
 #include "cfs/core/tree/fields.h"
@@ -98,13 +101,8 @@ Content content_of_bytes(Bytes bytes) {
 }
 
 std::string hex_of(const Digest& digest) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
     std::string text;
-    for (const std::uint64_t word : digest.words) {
-        for (unsigned shift = 64; shift != 0; shift -= 4) {
-            text += kDigits[(word >> (shift - 4)) & 0xFU];
-        }
-    }
+    boost::algorithm::hex_lower(digest.words, std::back_inserter(text));
     return text;
 }
 

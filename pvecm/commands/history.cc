@@ -10,6 +10,8 @@
 #include <ostream>
 #include <set>
 
+#include <boost/algorithm/hex.hpp>
+
 #include "pvecm/commands/all.h"
 #include "pvecm/conflict/comparison.h"
 #include "pvecm/conflict/files_report.h"
@@ -262,13 +264,7 @@ void add_content(Json& json, const std::string& bytes) {
         json["content"] = text;
         return;
     }
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    std::string hex;
-    for (const char each : bytes) {
-        const auto byte = static_cast<unsigned char>(each);
-        hex += {kDigits[byte / 16U], kDigits[byte % 16U]};
-    }
-    json["content_hex"] = hex;
+    json["content_hex"] = boost::algorithm::hex_lower(bytes);
 }
 
 int show(Run& run) {

@@ -13,6 +13,10 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/classification.hpp>
+#include <boost/algorithm/string/trim.hpp>
+
 #include "pvecm/command.h"
 #include "pvecm/dialog/input_lines.h"
 #include "totem/net/file_descriptor.h"
@@ -49,12 +53,8 @@ Caller::Kind kind_of_terminal(bool shows_output) {
 }
 
 // In lower case, and without blanks around it.
-std::string normalised(std::string line) {
-    constexpr const char* kBlanks = " \t\r";
-    line.erase(line.find_last_not_of(kBlanks) + 1);
-    line.erase(0, line.find_first_not_of(kBlanks));
-    std::ranges::transform(line, line.begin(), [](unsigned char c) { return std::tolower(c); });
-    return line;
+std::string normalised(const std::string& line) {
+    return boost::to_lower_copy(boost::trim_copy_if(line, boost::is_any_of(" \t\r")));
 }
 
 bool has_text(const std::string& line) { return !normalised(line).empty(); }

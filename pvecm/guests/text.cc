@@ -2,6 +2,12 @@
 
 #include <algorithm>
 
+#include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/classification.hpp>
+#include <boost/algorithm/string/join.hpp>
+#include <boost/algorithm/string/split.hpp>
+#include <boost/algorithm/string/trim.hpp>
+
 namespace pvecm::guests {
 
 std::string_view text_of(const Files& files, std::string_view path) {
@@ -10,8 +16,7 @@ std::string_view text_of(const Files& files, std::string_view path) {
 }
 
 std::string_view trimmed(std::string_view text) {
-    text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-    return text.substr(0, text.find_last_not_of(kBlanks) + 1);
+    return boost::trim_copy_if(text, boost::is_any_of(kBlanks));
 }
 
 std::vector<std::string_view> lines_of(std::string_view text) {
@@ -25,28 +30,16 @@ std::vector<std::string_view> lines_of(std::string_view text) {
 
 Lines split(std::string_view text, std::string_view separators) {
     Lines parts;
-    for (std::size_t at = text.find_first_not_of(separators); at != std::string_view::npos;) {
-        parts.emplace_back(text.substr(at, text.find_first_of(separators, at) - at));
-        at = text.find_first_not_of(separators, at + parts.back().size());
-    }
+    std::erase(boost::split(parts, text, boost::is_any_of(separators)), "");
     return parts;
 }
 
 std::string joined(const Lines& parts, std::string_view separator) {
-    std::string text;
-    for (const std::string& part : parts) {
-        text.append(text.empty() ? "" : separator).append(part);
-    }
-    return text;
+    const auto first = std::ranges::find_if_not(parts, &std::string::empty);
+    return boost::join(boost::make_iterator_range(first, parts.end()), separator);
 }
 
-std::string lowered(std::string_view text) {
-    std::string result(text);
-    for (char& letter : result) {
-        letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-    }
-    return result;
-}
+std::string lowered(std::string_view text) { return boost::to_lower_copy(std::string(text)); }
 
 bool is_one_of(std::string_view word, std::string_view words) {
     return std::ranges::count(split(words, " ,;"), word) != 0;

@@ -25,6 +25,7 @@ inline constexpr std::string_view kBlanks = " \t\r";
 [[nodiscard]] std::vector<std::string_view> lines_of(std::string_view text);
 // The parts between any of the separators, without empty ones.
 [[nodiscard]] Lines split(std::string_view text, std::string_view separators);
+// Without the empty parts at the front.
 [[nodiscard]] std::string joined(const Lines& parts, std::string_view separator = ", ");
 [[nodiscard]] std::string lowered(std::string_view text);
 [[nodiscard]] bool is_one_of(std::string_view word, std::string_view words);

@@ -5,6 +5,8 @@
 #include <sstream>
 #include <vector>
 
+#include <boost/algorithm/string/predicate.hpp>
+
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/network_options.h"
 #include "totem/config/device.h"
@@ -35,12 +37,6 @@ bool same_address(Host& host, const std::string& one, const std::string& other) 
     const auto ours = addresses_of(host, one);
     return one == other ||
            std::ranges::find_first_of(ours, addresses_of(host, other)) != ours.end();
-}
-
-bool same_name(const std::string& one, const std::string& other) {
-    return std::ranges::equal(one, other, [](unsigned char a, unsigned char b) {
-        return std::tolower(a) == std::tolower(b);
-    });
 }
 
 // Older files name a node only by its first address.
@@ -167,7 +163,7 @@ totem::Result<Placement, std::string> place_node(Host& host, const ClusterConfig
     const NodeConfig* listed = nullptr;
     std::map<std::uint32_t, std::string> taken;
     for (const NodeConfig& other : config.nodes) {
-        if (same_name(name_in_list(other), node.name)) {
+        if (boost::iequals(name_in_list(other), node.name)) {
             listed = &other;
             continue;
         }

@@ -1,7 +1,6 @@
 #include "pvecm/remote/login.h"
 
 #include <algorithm>
-#include <cctype>
 #include <csignal>
 #include <cstdlib>
 #include <fcntl.h>
@@ -15,6 +14,8 @@
 #include <termios.h>
 #include <unistd.h>
 #include <utility>
+
+#include <boost/algorithm/string/case_conv.hpp>
 
 #include "pvecm/remote/message.h"
 
@@ -47,11 +48,6 @@ std::string contents(const std::string& path) {
 
 bool contains(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;
-}
-
-std::string lower_case(std::string text) {
-    std::ranges::transform(text, text.begin(), [](unsigned char c) { return std::tolower(c); });
-    return text;
 }
 
 class Terminal {
@@ -106,7 +102,7 @@ class Askpass {
     explicit Askpass(Message& state) : state_(state), host_(state.text("host")) {}
 
     std::optional<std::string> answer(const std::string& question) {
-        const std::string words = lower_case(question);
+        const std::string words = boost::to_lower_copy(question);
         if (words.starts_with("the authenticity of host")) {
             return answer_host_key(question);
         }
@@ -123,7 +119,7 @@ class Askpass {
   private:
     // A jump host must not get the password.
     [[nodiscard]] bool names_host(const std::string& words) const {
-        const std::string account = "root@" + lower_case(host_);
+        const std::string account = "root@" + boost::to_lower_copy(host_);
         return contains(words, account + '\'') || contains(words, account + ')');
     }
 
@@ -268,7 +264,7 @@ bool Login::lacked_trust() const {
     const std::string said = may_ask() ? "" : contents(shared_path(messages_));
     return (contains(said, "Host key verification failed") ||
             contains(said, "Permission denied")) &&
-           !contains(said, "HAS CHANGED") && !contains(lower_case(said), "revoked");
+           !contains(said, "HAS CHANGED") && !contains(boost::to_lower_copy(said), "revoked");
 }
 
 bool Login::was_cut_off() const {

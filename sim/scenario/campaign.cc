@@ -5,8 +5,11 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <iterator>
 #include <sys/resource.h>
 #include <utility>
+
+#include <boost/algorithm/hex.hpp>
 
 #include "sim/checkers/property_names.h"
 #include "sim/model/aimed_faults.h"
@@ -47,12 +50,9 @@ void on_failed_check(const totem::CheckFailure& failure) {
 }
 
 std::string hex(std::uint64_t value) {
-    static constexpr std::string_view kDigits = "0123456789abcdef";
-    std::string out(16, '0');
-    for (std::size_t i = 0; i < out.size(); ++i) {
-        out[out.size() - 1 - i] = kDigits[(value >> (4 * i)) & 15U];
-    }
-    return out;
+    std::string text;
+    boost::algorithm::hex_lower(std::array{value}, std::back_inserter(text));
+    return text;
 }
 
 void print_violation(const Outcome& outcome, const std::string& replay) {

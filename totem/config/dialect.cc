@@ -6,6 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include <boost/algorithm/string/join.hpp>
+
 #include "totem/config/knet.h"
 #include "totem/config/schema.h"
 
@@ -31,14 +33,6 @@ constexpr std::array<std::string_view, 8> kOnlyIn24{
     "totem.crypto_type",
     "qb.ipc_type",
 };
-
-std::string joined(const std::vector<std::string>& names) {
-    std::string text;
-    for (const auto& name : names) {
-        text += (text.empty() ? "" : ", ") + name;
-    }
-    return text;
-}
 
 struct Traits {
     std::vector<std::string> corosync3;  // options that only corosync 3 has
@@ -101,7 +95,7 @@ struct Guess {
 };
 
 Guess by_options_of_2(const std::vector<std::string>& names) {
-    return {true, "the file has options of corosync 2 (" + joined(names) + ')',
+    return {true, "the file has options of corosync 2 (" + boost::join(names, ", ") + ')',
             History::kCorosync2};
 }
 
@@ -120,7 +114,8 @@ Guess guess_transport(const Traits& traits, History history) {
         return by_history(history);
     }
     if (!traits.corosync3.empty()) {
-        return {false, "the file has options of corosync 3 (" + joined(traits.corosync3) + ')',
+        return {false,
+                "the file has options of corosync 3 (" + boost::join(traits.corosync3, ", ") + ')',
                 History::kCorosync3};
     }
     if (traits.corosync2.empty() && traits.not_knet.empty()) {
@@ -138,7 +133,8 @@ Guess guess_secauth(const Traits& traits, History history) {
         return by_history(history);
     }
     if (only_3 || (!traits.corosync3.empty() && !traits.several_networks)) {
-        return {false, "the file has options of corosync 3 (" + joined(traits.corosync3) + ')',
+        return {false,
+                "the file has options of corosync 3 (" + boost::join(traits.corosync3, ", ") + ')',
                 History::kNone};
     }
     if (traits.corosync2.empty()) {
@@ -303,8 +299,8 @@ void Reading::decide() {
         read_udp();
     }
     if (usable && !lines_.empty()) {
-        totem_.assumption = "assuming " + joined(lines_) + " because " + reason_ + ". Add " +
-                            (lines_.size() == 1 ? "this line" : "these lines") +
+        totem_.assumption = "assuming " + boost::join(lines_, ", ") + " because " + reason_ +
+                            ". Add " + (lines_.size() == 1 ? "this line" : "these lines") +
                             " to section totem to settle it";
     }
 }

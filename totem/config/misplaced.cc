@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include <boost/algorithm/string/case_conv.hpp>
+
 #include "totem/config/schema.h"
 
 namespace totem::config {
@@ -12,13 +14,6 @@ namespace totem::config {
 namespace {
 
 constexpr unsigned kTyposMax = 2;
-
-std::string lower_case(std::string text) {
-    std::ranges::transform(text, text.begin(), [](char c) {
-        return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    });
-    return text;
-}
 
 // Whether at most `edits` insertions, deletions or replacements turn `a` into `b`.
 bool within_edits(std::string_view a, std::string_view b, unsigned edits) {
@@ -35,18 +30,20 @@ bool within_edits(std::string_view a, std::string_view b, unsigned edits) {
 }
 
 bool resembles(const Key& key, std::string_view option) {
-    return within_edits(lower_case(key.name.substr(key.name.rfind('.') + 1)), option, kTyposMax);
+    return within_edits(boost::to_lower_copy(key.name.substr(key.name.rfind('.') + 1)), option,
+                        kTyposMax);
 }
 
 bool asks_for_sealing(const Key& key) {
-    const std::string value = lower_case(key.text.substr(0, key.text.find_first_of(" \t#")));
+    const std::string value =
+        boost::to_lower_copy(key.text.substr(0, key.text.find_first_of(" \t#")));
     return (resembles(key, "secauth") || resembles(key, "crypto_cipher") ||
             resembles(key, "crypto_hash")) &&
            !value.empty() && !is_word("off|no|none|false|0", value);
 }
 
 bool names_provider(const Key& key) {
-    return lower_case(key.text).find("corosync_votequorum") != std::string::npos ||
+    return boost::to_lower_copy(key.text).find("corosync_votequorum") != std::string::npos ||
            resembles(key, "provider");
 }
 
