@@ -11,6 +11,7 @@
 #include "pvecm/change/qdevice_tools.h"
 #include "pvecm/change/review.h"
 #include "pvecm/change/staged_change.h"
+#include "pvecm/error.h"
 #include "totem/config/device.h"
 #include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
@@ -62,8 +63,6 @@ std::string listed_qnetd_node(const ClusterNodes& cluster) {
 // that is right makes the cluster safer.
 class DeviceRepair {
   public:
-    using Error = std::optional<std::string>;
-
     DeviceRepair(Context& context, std::ostream& steps, bool key_only,
                  const std::optional<FreshJoin>& join)
         : context_(context), steps_(steps), key_only_(key_only), join_(join) {}

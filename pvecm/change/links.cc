@@ -66,8 +66,8 @@ Links::Links(Context& context, Verb verb, std::uint8_t link, bool force)
       change_(context, link_subject(verb, link)),
       options_{.request = {.force = force}} {}
 
-Links::Error Links::run(const std::vector<std::string>& assignments,
-                        std::optional<std::uint8_t> priority) {
+Error Links::run(const std::vector<std::string>& assignments,
+                 std::optional<std::uint8_t> priority) {
     priority_ = priority;
     if (Error error = load()) {
         return error;
@@ -86,7 +86,7 @@ Links::Error Links::run(const std::vector<std::string>& assignments,
     return error;
 }
 
-Links::Error Links::load() {
+Error Links::load() {
     auto draft = ConfigChange::begin(context_);
     const auto view = context_.cluster.look();
     if (!draft || !view) {
@@ -120,7 +120,7 @@ Links::Error Links::load() {
     return std::nullopt;
 }
 
-Links::Error Links::assign(const std::vector<std::string>& words, Addresses& addresses) {
+Error Links::assign(const std::vector<std::string>& words, Addresses& addresses) {
     Addresses given;
     for (const std::string& word : words) {
         const auto equals = word.find('=');
@@ -146,7 +146,7 @@ Links::Error Links::assign(const std::vector<std::string>& words, Addresses& add
     return check_complete(addresses);
 }
 
-Links::Error Links::check_complete(const Addresses& addresses) {
+Error Links::check_complete(const Addresses& addresses) {
     for (const config::ResolvedNode& node : nodes_) {
         if (!addresses.contains(node.pos)) {
             return "every node needs an address: " + label_of(node) + "=ADDRESS is missing";
@@ -171,7 +171,7 @@ Links::Addresses Links::addresses_on(std::uint8_t link) const {
     return addresses;
 }
 
-Links::Error Links::plan_add(const std::vector<std::string>& assignments) {
+Error Links::plan_add(const std::vector<std::string>& assignments) {
     Addresses addresses;
     if (Error error = assign(assignments, addresses)) {
         return error;
@@ -206,7 +206,7 @@ Links::Error Links::plan_add(const std::vector<std::string>& assignments) {
     return std::nullopt;
 }
 
-Links::Error Links::plan_remove() {
+Error Links::plan_remove() {
     if (!options_.request.written && config_.networks.size() == 1) {
         return "link " + std::to_string(link_) +
                " is the only one. pvecm link move changes its addresses";
@@ -224,7 +224,7 @@ Links::Error Links::plan_remove() {
 
 // A reload must leave one network unchanged. So if there is only one, a spare link with the new
 // addresses and another port carries the ring while the addresses of `link_` change.
-Links::Error Links::plan_move(const std::vector<std::string>& assignments) {
+Error Links::plan_move(const std::vector<std::string>& assignments) {
     Addresses addresses = addresses_on(link_);
     if (Error error = assign(assignments, addresses)) {
         return error;
@@ -248,7 +248,7 @@ Links::Error Links::plan_move(const std::vector<std::string>& assignments) {
     return error || !has_spare || moved ? error : set_stage(Stage::kOrigin, origin);
 }
 
-Links::Error Links::check_steps_are_live() {
+Error Links::check_steps_are_live() {
     const auto target = draft_->preview();
     if (!target) {
         return target.error();
@@ -325,7 +325,7 @@ Links::Editor Links::with_spare_link(Editor editor, const Addresses& addresses) 
 }
 
 // The origin is set only when an interrupted run has left it behind.
-Links::Error Links::set_stage(Stage stage, const Editor& editor) {
+Error Links::set_stage(Stage stage, const Editor& editor) {
     const auto text = editor.text();
     if (!text) {
         return text.error();

@@ -10,12 +10,12 @@
 
 #include "pvecm/change/report.h"
 #include "pvecm/change/staged_change.h"
+#include "pvecm/error.h"
 
 namespace pvecm {
 
 class Links {
   public:
-    using Error = std::optional<std::string>;
     enum class Verb : std::uint8_t { kAdd, kRemove, kMove, kPrioritise };
 
     // `force` skips the checks that all nodes are online and that the networks work.

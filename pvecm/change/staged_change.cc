@@ -69,7 +69,7 @@ bool StagedChange::was_interrupted(const Context& context, const std::string& su
     return text && *text == subject;
 }
 
-StagedChange::Error StagedChange::take_lock() {
+Error StagedChange::take_lock() {
     auto lock = ClusterLock::take(change_lock(context_), context_.err, kChangeLockTimeout);
     if (lock) {
         lock_.emplace(std::move(*lock));
@@ -82,14 +82,14 @@ StagedChange::Error StagedChange::take_lock() {
                           : lock.error();
 }
 
-StagedChange::Error StagedChange::renew_lock() {
+Error StagedChange::renew_lock() {
     if (lock_ && !lock_->renew()) {
         return "error with cfs lock 'nodelist': the lock or the quorum was lost - aborting command";
     }
     return lock_ ? std::nullopt : take_lock();
 }
 
-StagedChange::Error StagedChange::hold_lock() {
+Error StagedChange::hold_lock() {
     if (Error error = renew_lock()) {
         return error;
     }
@@ -99,7 +99,7 @@ StagedChange::Error StagedChange::hold_lock() {
                : "corosync.conf was changed meanwhile: repeat the command";
 }
 
-StagedChange::Error StagedChange::plan(ConfigChange& draft, Options options) {
+Error StagedChange::plan(ConfigChange& draft, Options options) {
     if (lock_is_taken_ && !options.request.written) {
         return lock_error_;
     }
@@ -135,14 +135,14 @@ StagedChange::Error StagedChange::plan(ConfigChange& draft, Options options) {
     return action ? hold_lock() : action.error();
 }
 
-StagedChange::Error StagedChange::begin() {
+Error StagedChange::begin() {
     std::ofstream file(subject_path(context_));
     file << subject_;
     file.close();
     return file ? Error{} : "cannot write '" + subject_path(context_) + '\'';
 }
 
-StagedChange::Error StagedChange::run() {
+Error StagedChange::run() {
     const Error error = run_steps();
     if (!error) {
         name_nodes_left_behind();
@@ -185,7 +185,7 @@ void StagedChange::finish() {
     }
 }
 
-StagedChange::Error StagedChange::run_steps() {
+Error StagedChange::run_steps() {
     for (;;) {
         const auto action = await_action();
         if (!action) {
@@ -248,8 +248,7 @@ std::chrono::milliseconds StagedChange::timeout_for(Obstacle::Kind kind) const {
            std::chrono::milliseconds{knet ? effective_timers(running_).token : 0};
 }
 
-StagedChange::Error StagedChange::set_expected(std::uint32_t votes,
-                                               const change::Observation& seen) {
+Error StagedChange::set_expected(std::uint32_t votes, const change::Observation& seen) {
     if (const auto error = context_.cluster.set_expected(votes)) {
         return error->text;
     }
@@ -270,7 +269,7 @@ bool StagedChange::is_last_write(change::Stage stage) const {
             (options_.may_end_without_quorum && !has_quorum(to, seen_)));
 }
 
-StagedChange::Error StagedChange::write(change::Stage stage) {
+Error StagedChange::write(change::Stage stage) {
     // Its commit fails if the file changes after this, and hold_lock() if it has changed before.
     auto file = ConfigChange::replace(context_, options_.stages.at(stage), file_name_);
     Error error = file ? hold_lock() : file.error();

@@ -19,6 +19,7 @@
 #include "pvecm/change/obstacle_text.h"
 #include "pvecm/cluster_lock.h"
 #include "pvecm/config_change.h"
+#include "pvecm/error.h"
 #include "reconfig/change/change.h"
 
 namespace pvecm {
@@ -28,8 +29,6 @@ namespace pvecm {
 
 class StagedChange {
   public:
-    using Error = std::optional<std::string>;
-
     struct Options {
         // plan() fills in `from`, `version` and `to`.
         reconfig::change::Request request = {};

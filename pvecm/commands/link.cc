@@ -16,7 +16,7 @@ int run_link(Context& context, const Values& values) {
     if (values.find("priority") != nullptr) {
         priority = static_cast<std::uint8_t>(values.number("priority"));
     }
-    if (const Links::Error error = links.run(values.rest(), priority)) {
+    if (const Error error = links.run(values.rest(), priority)) {
         return refuse_change(context, *error);
     }
     context.out << report_text(links.report(), values.flag("json"));

@@ -54,8 +54,6 @@ Reply key_state(Context& context, const totem::config::ClusterConfig& config) {
     return installed && next && *installed == *next ? Message{{"unfinished", *next}} : Message{};
 }
 
-using Error = StagedChange::Error;
-
 Reply reply_with(const Error& error) { return error ? Reply{Unexpected{*error}} : Message{}; }
 
 // It leaves a second copy, so that installing the key is a rename, which a full disk allows.

@@ -9,13 +9,13 @@
 #include <string>
 
 #include "pvecm/command.h"
+#include "pvecm/error.h"
 
 namespace pvecm::membership {
 
 inline constexpr std::array kNodeSubdirectories{"lxc", "openvz", "priv", "qemu-server"};
 
-// What went wrong, for stderr and without the last line end; none on success.
-using Error = std::optional<std::string>;
+using pvecm::Error;
 
 // Prints the error, if any, and returns the exit status.
 [[nodiscard]] int exit_status(Context& context, const Error& error);

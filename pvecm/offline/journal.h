@@ -7,10 +7,9 @@
 #include <string>
 
 #include "pvecm/command.h"
+#include "pvecm/error.h"
 
 namespace pvecm::offline {
-
-using Error = std::optional<std::string>;
 
 struct Journal {
     std::string run = {};       // names the command that owns it; a later one takes it over

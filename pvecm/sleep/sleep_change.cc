@@ -113,7 +113,7 @@ totem::Result<SleepChange::Step, std::string> SleepChange::await_step() {
     }
 }
 
-SleepChange::Error SleepChange::run(std::ostream& progress, Review review) {
+Error SleepChange::run(std::ostream& progress, Review review) {
     const auto unfinished = [this](const std::string& error) {
         return error +
                (wrote_ ? "\nThe change is unfinished. Repeat the command to finish it" : "");
@@ -151,7 +151,7 @@ SleepChange::Error SleepChange::run(std::ostream& progress, Review review) {
     }
 }
 
-SleepChange::Error check_not_last_awake(Context& context, totem::NodeId node) {
+Error check_not_last_awake(Context& context, totem::NodeId node) {
     const auto state = state_with_sleepers(context);
     if (!state || state->layout.awake() != change::Nodes{node} || state->layout.nodes.size() == 1) {
         return std::nullopt;
@@ -162,7 +162,7 @@ SleepChange::Error check_not_last_awake(Context& context, totem::NodeId node) {
            "good";
 }
 
-SleepChange::Error make_room_for_votes(Context& context, std::uint32_t votes) {
+Error make_room_for_votes(Context& context, std::uint32_t votes) {
     const change::SleepRequest request{.joining_votes = votes};
     const auto state = state_with_sleepers(context);
     if (!state || sleep_target(state->layout, request, state->seen).node_votes() <=
@@ -172,7 +172,7 @@ SleepChange::Error make_room_for_votes(Context& context, std::uint32_t votes) {
     return SleepChange(context, request).run(context.err);
 }
 
-SleepChange::Error hand_over_votes(Context& context, totem::NodeId node) {
+Error hand_over_votes(Context& context, totem::NodeId node) {
     if (auto error = check_not_last_awake(context, node)) {
         return error;
     }
@@ -187,7 +187,7 @@ SleepChange::Error hand_over_votes(Context& context, totem::NodeId node) {
     return refused ? std::nullopt : SleepChange(context, request).run(context.out);
 }
 
-SleepChange::Error fit_keeper_votes(Context& context, std::ostream& progress, totem::NodeId wakes) {
+Error fit_keeper_votes(Context& context, std::ostream& progress, totem::NodeId wakes) {
     const auto error =
         state_with_sleepers(context)
             ? SleepChange(context, change::SleepRequest{.wakes = wakes}).run(progress)

@@ -11,6 +11,7 @@
 
 #include "pvecm/change/obstacle_text.h"
 #include "pvecm/config_change.h"
+#include "pvecm/error.h"
 #include "reconfig/change/sleep.h"
 
 namespace pvecm {
@@ -30,7 +31,6 @@ struct SleepState {
 
 class SleepChange {
   public:
-    using Error = std::optional<std::string>;
     // Asked before each step.
     using Request = std::function<reconfig::change::SleepRequest(const SleepState&)>;
 
@@ -57,14 +57,14 @@ class SleepChange {
 };
 
 // The last awake node has the only current files, and so must not leave its sleepers.
-[[nodiscard]] SleepChange::Error check_not_last_awake(Context& context, totem::NodeId node);
+[[nodiscard]] Error check_not_last_awake(Context& context, totem::NodeId node);
 // Before a node is added to a cluster with sleepers: see SleepRequest::joining_votes.
-[[nodiscard]] SleepChange::Error make_room_for_votes(Context& context, std::uint32_t votes);
+[[nodiscard]] Error make_room_for_votes(Context& context, std::uint32_t votes);
 // Before a node is removed from a cluster with sleepers: gives the other awake nodes a majority
 // without it, if they can have one.
-[[nodiscard]] SleepChange::Error hand_over_votes(Context& context, totem::NodeId node);
+[[nodiscard]] Error hand_over_votes(Context& context, totem::NodeId node);
 // After the node list has changed: gives the keeper the votes that it needs now.
-[[nodiscard]] SleepChange::Error fit_keeper_votes(Context& context, std::ostream& progress,
-                                                  totem::NodeId wakes = totem::kNoNode);
+[[nodiscard]] Error fit_keeper_votes(Context& context, std::ostream& progress,
+                                     totem::NodeId wakes = totem::kNoNode);
 
 }  // namespace pvecm
