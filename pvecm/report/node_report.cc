@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <systemd/sd-daemon.h>
+
 #include "pvecm/report/redaction.h"
 #include "pvecm/system/run_program.h"
 #include "totem/config/load.h"
@@ -33,7 +35,7 @@ struct Source {
 // Without systemd, pvecm starts the daemons with a log file each.
 Source log_source(const std::string& program, const std::string& other_unit) {
     const std::string file = program + ".log";
-    if (::access("/run/systemd/system", F_OK) != 0) {
+    if (sd_booted() <= 0) {
         return {file, {"tail", "-n", kLogLines, "/var/log/corosync/" + file}};
     }
     return {file,

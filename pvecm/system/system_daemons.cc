@@ -12,6 +12,8 @@
 #include <system_error>
 #include <unistd.h>
 
+#include <systemd/sd-daemon.h>
+
 #include "pvecm/system/run_program.h"
 #include "totem/host/boot.h"
 #include "totem/net/file_descriptor.h"
@@ -41,8 +43,6 @@ DaemonNames names_of(Daemon daemon) {
     }
     return {"corosync-qdevice", "corosync-qdevice", "/run/corosync-qdevice/corosync-qdevice.pid"};
 }
-
-bool systemd_runs() { return ::access("/run/systemd/system", F_OK) == 0; }
 
 // systemctl refuses to enable an alias, so this asks for the unit's own name.
 std::string unit_of(const DaemonNames& names) {
@@ -178,7 +178,7 @@ std::optional<std::string> SystemDaemons::start(Daemon daemon) {
         return std::nullopt;
     }
     const DaemonNames names = names_of(daemon);
-    if (daemon == Daemon::kLocalFiles || !systemd_runs()) {
+    if (daemon == Daemon::kLocalFiles || sd_booted() <= 0) {
         return start_directly(names, daemon == Daemon::kLocalFiles ? "-fl" : "-f");
     }
     // Clears the unit's start rate limit, which repeated joins can reach. It fails if the unit is
@@ -189,9 +189,9 @@ std::optional<std::string> SystemDaemons::start(Daemon daemon) {
 
 std::optional<std::string> SystemDaemons::stop(Daemon daemon) {
     const DaemonNames names = names_of(daemon);
-    auto error = systemd_runs() ? systemctl("stop", names) : std::nullopt;
+    auto error = sd_booted() > 0 ? systemctl("stop", names) : std::nullopt;
     // corosync-qdevice fails once its device has left the file. That is no fault to be shown.
-    if (daemon == Daemon::kQdevice && systemd_runs()) {
+    if (daemon == Daemon::kQdevice && sd_booted() > 0) {
         static_cast<void>(systemctl("reset-failed", names));
     }
     // It may have been started by hand, as `pmxcfs -l` is.
@@ -210,8 +210,8 @@ std::optional<std::string> SystemDaemons::stop(Daemon daemon) {
 }
 
 std::optional<std::string> SystemDaemons::set_enabled(Daemon daemon, bool enabled) {
-    return systemd_runs() ? systemctl(enabled ? "enable" : "disable", names_of(daemon))
-                          : std::nullopt;
+    return sd_booted() > 0 ? systemctl(enabled ? "enable" : "disable", names_of(daemon))
+                           : std::nullopt;
 }
 
 std::optional<std::string> SystemDaemons::store_backlog() {

@@ -7,6 +7,8 @@
 #include <unistd.h>
 #include <vector>
 
+#include <systemd/sd-daemon.h>
+
 #include "totem/host/boot.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/probe.h"
@@ -29,8 +31,6 @@ Words words_of(const std::string& text) {
     std::istringstream stream(text);
     return {std::istream_iterator<std::string>(stream), std::istream_iterator<std::string>()};
 }
-
-bool systemd_runs() { return ::access("/run/systemd/system", F_OK) == 0; }
 
 // Under any of its names, and from any target.
 bool is_enabled(const Sources& sources, const Words& names) {
@@ -75,7 +75,7 @@ void read_properties(const Sources& sources, Settings unit, DaemonFacts& daemon)
 
 DaemonFacts probe_unit(const Sources& sources, const std::string& program) {
     DaemonFacts daemon{program, program + ".service"};
-    if (systemd_runs()) {
+    if (sd_booted() > 0) {
         const std::string properties =
             "Id,Names,LoadState,RequiredBy,WantedBy,ExecStart,Result,NRestarts,"
             "ExecMainStartTimestampMonotonic";
@@ -180,7 +180,7 @@ void probe_starts(const Sources& sources, ::health::Facts& facts) {
     if (facts.votes.device != 0) {
         host.daemons.push_back(probe_unit(sources, "corosync-qdevice"));
     }
-    if (systemd_runs()) {
+    if (sd_booted() > 0) {
         host.name_at_boot = host.stored_name;
     }
 }

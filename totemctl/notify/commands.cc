@@ -5,6 +5,8 @@
 #include <thread>
 #include <unistd.h>
 
+#include <systemd/sd-daemon.h>
+
 #include "totem/process/probe.h"
 #include "totemctl/health/files_text.h"
 #include "totemctl/notify/delivery.h"
@@ -14,7 +16,7 @@ namespace totemctl::notify {
 namespace {
 
 bool switch_unit(const char* verb) {
-    if (::access("/run/systemd/system", F_OK) != 0) {
+    if (sd_booted() <= 0) {
         std::cerr << "systemd is not running. Start and stop 'totemctl notify run' as a service of "
                      "your init system.\n";
         return false;
@@ -28,7 +30,7 @@ bool switch_unit(const char* verb) {
 }
 
 std::string unit_state() {
-    if (::access("/run/systemd/system", F_OK) != 0) {
+    if (sd_booted() <= 0) {
         return "systemd is not running. Notifications are on while 'totemctl notify run' runs.";
     }
     const auto ask = [](const char* question) {
