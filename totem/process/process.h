@@ -97,7 +97,8 @@ void become_helper(const char* name);
 // when the time is over.
 void end_within(std::chrono::seconds limit, int exit_status);
 
-// Tells systemd, when it waits for that; silently nothing otherwise.
+// Tells systemd, when it waits for that; silently nothing otherwise. It never blocks, unlike
+// sd_notify(), which would hold up the ring or the replica for as long as systemd hangs.
 void notify_systemd(std::string_view state);
 
 }  // namespace totem::process
