@@ -103,13 +103,10 @@ class DebiansExample(machines.MachinesTest):
     def test_nor_if_an_earlier_release_copied_it_into_the_files(self):
         lab = self.machines(2)
         for node in lab.nodes():
-            lab.shell(node, "ln -sf %s/cfsd %s/" % (harness.released("94bb336"), machines.TOOLS))
+            lab.shell(node, "install -D -m 600 -t /var/lib/pve-cluster %s/tests/data/debian_example/cfs.db"
+                      % harness.SOURCE)
             self.install(lab, node, self.example)
-            wait_for("the copy", lambda: lab.attempt(node, "cmp", CONF, SHARED_CONF)[0] == 0, 10)
-            lab.shell(node, "echo old >/etc/pve/old; ln -sf %s/cfsd %s/" % (harness.BIN, machines.TOOLS))
-            lab.stop_daemons(node, ["cfsd"])
-            lab.start_daemons(node, ["cfsd"])
-            lab.wait_writable([node])
+            self.assertIn("cluster_name: debian", lab.shell(node, "cat " + SHARED_CONF))
             self.assert_no_cluster(lab, node)
         self.create_and_add(lab)
         self.assertEqual(lab.shell(2, "cat /etc/pve/old"), "old\n")

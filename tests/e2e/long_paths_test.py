@@ -61,18 +61,15 @@ class LongPaths(files.FilesTest):
         self.assertNotIn("top", self.listing(1))
 
     @harness.long_only
-    def test_a_longer_path_from_release_0_8_is_named_and_can_be_shortened_or_removed(self):
-        self.ring([OURS] * 2, token=3000)
+    def test_a_stored_longer_path_is_named_and_can_be_shortened_or_removed(self):
+        self.ring([OURS], token=3000)
         self.pvecm(1, "backup", "/run/early")
-        self.stop(2)
-        self.lab.programs[2] = harness.released("07e6ad37")
-        self.start(2)
         for number, remedy in enumerate(("rm -r top", "mv top to; mv to t")):
-            self.wait_writable([1, 2])
-            self.lab.run(2, "python3", "-c", DESCEND + "open('x' * 77, 'w').close()")
             self.stop(1)
+            self.shell(1, "cd %s; rm *.db*; install -m 600 %s/tests/data/long_path/cfs.db ."
+                       % (files.STATE, harness.SOURCE))
             self.start(1)
-            self.wait_writable([1, 2])
+            self.wait_writable([1])
             wait_for("the problem", self.is_reported, 20)
             self.assertIn("/etc/pve/top/", self.pvecm(1, "explain", check=False))
             for words in ("backup", "/run/deep"), ("restore", "/run/early", "-yes"):

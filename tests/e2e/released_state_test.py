@@ -96,5 +96,9 @@ class StateOf90a3821c(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_90a3821c", 37
 
 
+class StateOf7c5cba97(StateOf905b27dc):
+    FIXTURE, VERSION = DATA + "/release_7c5cba97", 28
+
+
 if __name__ == "__main__":
     unittest.main()
