@@ -114,7 +114,18 @@ check_configurations() {
     done
 }
 
+# cfsd is read-only beside an older release, and cannot recognise one that runs on corosync.
+check_releases() {
+    local node
+    for node in "${nodes[@]}"; do
+        [[ ${fact[$node.package]-} != quorate* ]] || printf '%s\n' 0.12.0 "${fact[$node.version]}" | sort -VC ||
+            problem "$node has ${fact[$node.package]} ${fact[$node.version]}, which is too old. First upgrade every node" \
+                "to 0.12.0."
+    done
+}
+
 check_package() {
+    check_releases
     ask_nodes ask_apt "$target" "$package $version"
     check_configurations
     if [[ $package == quorate ]]; then

@@ -129,6 +129,7 @@ switch() { # switch TO
     [[ $only_this == yes ]] || check_cluster
     local which
     which=$(having unfinished yes) && problem "$which: an installation was interrupted. Repeat that command first."
+    [[ $1 != cfsd ]] || check_releases
     check_switch "$1"
     [[ $1 == cfsd ]] || warn_of_paused_device
     if [[ $1 == cfsd ]] && any files pmxcfs && warn_of_absent_nodes; then

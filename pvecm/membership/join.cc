@@ -283,7 +283,7 @@ Error Join::begin(bool was_interrupted) {
         Problems problems = cluster_problems(cluster_, options_.host);
         std::ranges::move(device_problems(context_, cluster_, options_.node),
                           std::back_inserter(problems));
-        error = judge(context_, problems, options_.force);
+        error = judge(context_, problems, options_.force && !is_too_old(cluster_.release));
     }
     error = error ? error : check_guests();
     Message request = to_message(options_.node);

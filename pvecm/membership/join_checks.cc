@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <ostream>
@@ -169,16 +170,22 @@ Problems address_problems(Context& context, const NewNode& node) {
     return problems;
 }
 
+bool is_too_old(const std::string& release) { return ::strverscmp(release.c_str(), "0.12.0") < 0; }
+
 bool can_join_through(const std::string& own, const std::string& member) {
     const std::size_t start = own.find('.') + 1;
     const auto minor = parse_decimal(own.substr(start, own.find('.', start) - start)).value_or(0);
-    return member == own || (minor > 0 && member.starts_with(own.substr(0, start) +
-                                                             std::to_string(minor - 1) + '.'));
+    const bool is_previous =
+        minor > 0 && member.starts_with(own.substr(0, start) + std::to_string(minor - 1) + '.');
+    return !is_too_old(member) && (member == own || is_previous);
 }
 
 Problems cluster_problems(const ClusterInfo& cluster, const std::string& member) {
     Problems problems;
-    if (!can_join_through(release_of_pvecm(), cluster.release)) {
+    if (is_too_old(cluster.release)) {
+        problems.push_back(member + " has Quorate " + cluster.release +
+                           ", which is too old. First upgrade every node of the cluster to 0.12.0");
+    } else if (!can_join_through(release_of_pvecm(), cluster.release)) {
         problems.push_back("this node has Quorate " + release_of_pvecm() + " and " + member +
                            " has " + cluster.release + ". Install the same release on both");
     }

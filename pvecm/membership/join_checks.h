@@ -32,6 +32,8 @@ struct ClusterInfo {
 [[nodiscard]] Problems guest_problems(Context& context);
 // Each address must be configured exactly once on this host.
 [[nodiscard]] Problems address_problems(Context& context, const NewNode& node);
+// Beside such a release, cfsd would be read-only. So -force does not help.
+[[nodiscard]] bool is_too_old(const std::string& release);
 // Whether a new node with release `own` can join through a member with release `member`. That is
 // the same release, or the one before: a reinstalled node often has newer packages than the rest.
 [[nodiscard]] bool can_join_through(const std::string& own, const std::string& member);

@@ -104,6 +104,17 @@ class Decisions(unittest.TestCase):
         for check in "ask_apt q.deb quorate", 'new_totemd_runs; echo "${problems[*]}"':
             self.assertRegex(self.shell(node + check), r": Depends: libfmt9 but it is not installable\. .*\+deb13")
 
+    def test_a_cluster_older_than_0_12_0_is_refused(self):
+        for package, version, refused in (("quorate", "0.11.0+deb12", True), ("quorate-totemd", "0.9.0", True),
+                                          ("quorate", "0.12.0", False), ("quorate", "0.12.0+deb13", False),
+                                          ("quorate", "1.0.0", False), ("corosync", "0.1", False), ("", "", False)):
+            said = self.shell("""nodes=(n1 n2); fact[n1.package]=quorate fact[n1.version]=0.13.0 target= version=
+                fact[n2.package]=%s fact[n2.version]=%s
+                for name in ask_nodes check_configurations check_pve_cluster_runs; do eval "$name() { true; }"; done
+                check_package; report""" % (package, version))
+            self.assertEqual(said.splitlines()[:1], ["Problem: n2 has %s %s, which is too old. First upgrade every "
+                                                     "node to 0.12.0." % (package, version)] * refused)
+
     def test_the_order_of_logins(self):
         order = ["192.0.2.2", "n2", "10.0.0.2", "10.1.0.2"]
         for first, target in enumerate(order):

@@ -51,17 +51,22 @@ TEST(JoinChecks, AnotherReleaseAndAWrongClockAreNamed) {
     cluster.clock_ahead_ms = 60'000;
     const auto problems = membership::cluster_problems(cluster, "uno");
     ASSERT_EQ(problems.size(), 2U);
-    EXPECT_NE(problems[0].find("uno has 0.0.1"), std::string::npos);
+    EXPECT_EQ(problems[0],
+              "uno has Quorate 0.0.1, which is too old. First upgrade every node of the cluster to "
+              "0.12.0");
     EXPECT_EQ(problems[1], "this node's clock is 60 s behind that of uno. Synchronise the clocks");
 }
 
 TEST(JoinChecks, ANodeJoinsThroughItsOwnReleaseOrTheOneBefore) {
-    for (const char* member : {"0.10.0", "0.9.0", "0.9.3"}) {
-        EXPECT_TRUE(membership::can_join_through("0.10.0", member)) << member;
+    for (const char* member : {"0.14.0", "0.13.0", "0.13.3"}) {
+        EXPECT_TRUE(membership::can_join_through("0.14.0", member)) << member;
     }
-    for (const char* member : {"0.11.0", "0.10.1", "0.8.0", "0.90.0", "1.9.0", "0.9", ""}) {
-        EXPECT_FALSE(membership::can_join_through("0.10.0", member)) << member;
+    for (const char* member : {"0.15.0", "0.14.1", "0.12.0", "0.130.0", "1.13.0", "0.13", ""}) {
+        EXPECT_FALSE(membership::can_join_through("0.14.0", member)) << member;
     }
+    EXPECT_TRUE(membership::can_join_through("0.13.0", "0.12.0"));
+    EXPECT_FALSE(membership::can_join_through("0.12.0", "0.11.0"));
+    EXPECT_TRUE(membership::is_too_old("0.9.0") && !membership::is_too_old("0.100.0"));
     EXPECT_FALSE(membership::can_join_through("1.0.0", "1.1.0"));
 }
 
