@@ -70,7 +70,6 @@ struct State {
     std::vector<SavedSet> saved{};  // on all reachable nodes, oldest first
     std::vector<NodeName> names{};
     Nodes holders{};  // for each side, the node with its newest files
-    // Release 0.1.0 sends none of the following.
     std::string release{};
     bool local = false;
     Nodes members{};  // of the replicas' group
@@ -83,16 +82,15 @@ struct State {
     std::vector<std::string> unknown_requests{};  // of the last hour, such as "pve2 call 14"
     std::vector<health::Report> alerts{};         // the problems that cfsd has raised
     std::vector<health::Measure> measures{};
-    // files_follow_quorum. Release 0.3.0 sends none of these.
+    // files_follow_quorum.
     bool follows_quorum = false;
     std::string follows_why{};  // for people
     Nodes not_following{};      // the members that have it off, if it is on here
-    // What keeps programs on that host from the daemons. Release 0.4.0 sends none of these.
+    // What keeps programs on that host from the daemons.
     Space shared_memory{};
     std::string mount_fault{};  // of /etc/pve; see totem/host/mount_table.h
     std::string mount_path{};
     // The rule that has left the conflict, or else the last that kept a side since cfsd started.
-    // Release 0.5.0 sends none of these.
     std::string rule{};       // its name; empty: there is none
     std::string rule_text{};  // its reason, for people
     std::uint32_t kept = 0;   // a node of the side that it kept; 0 in a conflict

@@ -12,7 +12,7 @@ namespace cfs {
 
 namespace {
 
-// A stop on a slow disk leaves the database open, and older releases need it closed.
+// A stop on a slow disk leaves the database open, with a log that a copy could miss.
 int close_database(const CommandLine& line, std::ostream& err) {
     if (std::error_code error; !std::filesystem::exists(line.database_path() + "-wal", error)) {
         return 0;

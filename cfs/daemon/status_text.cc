@@ -20,6 +20,7 @@ Severity severity_of(Kind kind) {
             return Severity::kCrit;
         case Kind::kForeign:
         case Kind::kNewerFormat:
+        case Kind::kOlderRelease:
         case Kind::kDiskFull:
             return Severity::kError;
         case Kind::kMemberSilent:
@@ -76,6 +77,10 @@ std::string text_of(const Notice& notice, const Words& words) {
                    ": see pvecm explain";
         case Kind::kNewerFormat:
             return who + " uses a newer protocol version: this node is read-only";
+        case Kind::kOlderRelease:
+            return who +
+                   " runs a release older than 0.12.0: this node is read-only. Upgrade that node "
+                   "to 0.12.0 first";
         case Kind::kMalformed:
             return fmt::format("{} sent {} messages that cannot be read", who, notice.number);
         case Kind::kDiskFull:

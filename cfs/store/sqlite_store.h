@@ -33,7 +33,7 @@ namespace cfs {
 // a database, after a backup.
 inline constexpr std::uint32_t kApplicationId = 0x51555254;
 inline constexpr std::uint32_t kStoreFormat = 3;
-// The same with a journal (journal.h). Closing returns to format 3, which older releases open.
+// The same with a journal (journal.h).
 inline constexpr std::uint32_t kJournalFormat = 4;
 
 struct SqliteOptions {

@@ -101,13 +101,14 @@ std::chrono::milliseconds longest_wait_for_cfsd(Context& context) {
 
 // cfsd learns of the new votes later, and would refuse a script's next write until then.
 void await_cfsd_after_override(Context& context) {
-    static constexpr std::array<std::string_view, 8> kLastingReasons{
+    static constexpr std::array<std::string_view, 9> kLastingReasons{
         totemctl::health::kCfsdNotRunning,
         "stopped",
         "conflict",
         "foreign",
         "unlisted",
         "newer",
+        "older",
         "disk-full",
         "store-failed"};
     FilesStatus files;

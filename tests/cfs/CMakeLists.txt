@@ -28,7 +28,7 @@ quorate_test(cfs_replica_test
     lost_changes_test.cc two_node_test.cc imported_test.cc replica_slow_donor_test.cc lost_database_test.cc
     replica_resend_test.cc write_hold_test.cc sides_test.cc follow_quorum_test.cc vouching_test.cc
     replica_put_test.cc message_text.cc transcript.cc transcript_test.cc verdicts_test.cc election_invariants_test.cc
-    safe_writes_test.cc
+    safe_writes_test.cc other_releases_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test SEARCH
     replica_random_test.cc replica_schedule.cc

@@ -31,7 +31,7 @@ struct ClusterOptions {
     bool batches = false;         // a replica reads all messages that are there in one step
     bool overrides = false;       // histories may diverge, so one position may have two states
     bool own_votes = false;       // a ring is also quorate by the lowered votes of one of its nodes
-    std::set<std::uint32_t> unvouched{};  // nodes on corosync, or with 0.5.0
+    std::set<std::uint32_t> unvouched{};  // nodes on corosync
 };
 
 class Cluster {

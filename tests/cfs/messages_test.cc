@@ -35,46 +35,33 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
     const cfs::HistoryReport history{point(3, 4), cfs::Position{2, 3}, EpochName{3}, true,
                                      lineage,     cfs::TreeAge{7, 8}};
     const cfs::HistoryChoice choice{3, lineage.last_write(), {cfs::WriteMark{}}};
-    const cfs::Hello hello{cfs::ViewName{7}, 2,      9,   3, cfs::VotingName{5}, votes,
-                           history,          choice, true};
-    cfs::Hello of_import = hello;
-    of_import.older = 0;
-    of_import.claims = {{7, 8}, true, false, true, false};
-    cfs::Hello with_claims = of_import;
-    with_claims.history.imported.reset();
-    with_claims.claims = {{9, 10}, false, true, false, true};
-    with_claims.announced = 8;
-    cfs::Hello current = with_claims;
-    current.format = cfs::Format::k8;
-    current.claims = {{9, 10}, false, false, true, false, true, {11, 12}};
-    current.history.version = 9;
-    current.history.lineage.confirmed = 6;
-    current.history.lineage.run = cfs::RunName{13};
-    cfs::Hello detailed = current;
-    detailed.format = cfs::Format::k10;
-    detailed.announced = 10;
+    cfs::Hello hello{cfs::ViewName{7}, 2, 3, cfs::VotingName{5}, votes, history, choice, true};
+    hello.claims = {{9, 10}, true, false, true, {11, 12}};
+    hello.history.version = 9;
+    hello.history.lineage.confirmed = 6;
+    hello.history.lineage.run = cfs::RunName{13};
+    cfs::Hello detailed = hello;
+    detailed.announced = cfs::Format::k12;
+    detailed.history.imported.reset();
     detailed.claims = cfs::Claims{.details = cfs::Claims::Details{14, true, 2}};
     cfs::Propose proposal{cfs::StageName{7}, 8, point(3, 4), three, votes};
-    proposal.format = cfs::Format::k8;
     proposal.parent_version = 9;
     return {
-        current,
-        detailed,
-        proposal,
-        cfs::Transfer{payload, current.history.lineage, cfs::Format::k8},
         hello,
-        of_import,
-        with_claims,
+        detailed,
+        cfs::HelloCopy{cfs::ViewName{7}, 2, 9, payload},
+        proposal,
         cfs::Propose{cfs::StageName{7}, 8, point(3, 4), cfs::testing::equal_votes({1, 2}), {}},
         cfs::Propose{cfs::StageName{7}, 8, point(3, 4), cfs::testing::equal_votes({1, 2}), votes},
         cfs::Promised{EpochName{6}},
         cfs::Operate{EpochName{6}, {payload}},
         cfs::Operate{EpochName{6}, {payload, {}, payload}},
         Progress{EpochName{6}, 10, 11, 9, 10},
-        Progress{EpochName{6}, 10, 11, 9, 10, 9, cfs::Format::k12},
+        Progress{EpochName{6}, 10, 11, 9, 10, 9},
         cfs::Conflict{cfs::StageName{7}, NodeId{2}},
         cfs::Choose{cfs::StageName{7}, NodeId{2}},
-        cfs::Transfer{payload, lineage},
+        cfs::Transfer{payload, hello.history.lineage, true},
+        cfs::Transfer{payload, {}, true},
         cfs::Transfer{payload}};
 }
 
@@ -117,9 +104,9 @@ TEST(Messages, AreRefusedWithTheReason) {
 }
 
 TEST(Messages, WhatIsOnlyInMemoryIsAPartOfWhatIsDurable) {
-    for (const std::uint64_t in_memory : {0U, 10U}) {
-        const auto bytes =
-            encode(Message{Progress{EpochName{6}, 10, 11, 9, 10, in_memory, cfs::Format::k12}});
+    for (const std::byte in_memory : {std::byte{0}, std::byte{10}}) {
+        auto bytes = encode(Message{Progress{EpochName{6}, 10, 11, 9, 10, 1}});
+        bytes[bytes.size() - 8] = in_memory;
         EXPECT_EQ(cfs::decode_message(bytes).error(), DecodeError::kBadRange);
     }
 }
@@ -155,13 +142,28 @@ TEST(Messages, ThePromiseRecordComesBack) {
     EXPECT_EQ(cfs::decode_promise_record(third)->earlier, votes);
     EXPECT_EQ(cfs::decode_promise_record(third)->origin, EpochName{});
     cfs::PromiseRecord current = branch;
-    current.format = cfs::Format::k8;
     current.lineage = {.changes = {1, 4, 2, {3, 4}}, .confirmed = 6, .run = cfs::RunName{13}};
     current.lost = {2, 8};
     EXPECT_EQ(*cfs::decode_promise_record(encode(current)), current);
     auto later = encode(plain);
     later[0] = std::byte{cfs::kRecordFormat + 1};
     EXPECT_EQ(cfs::decode_promise_record(later).error(), DecodeError::kNewerFormat);
+}
+
+TEST(Messages, PromiseRecordsOfFormat5HaveTheChangeCountAsVotersThatNeverCount) {
+    constexpr std::size_t kLineageAndRest = 2 * 4 + 2 * 12 + 56 + 8 + 1;
+    auto stored = encode(cfs::PromiseRecord{});
+    stored[0] = std::byte{5};
+    stored.resize(stored.size() - kLineageAndRest);
+    cfs::FieldWriter out(stored);
+    for (const std::uint32_t word : {0U, 0U, 1U, 1U, 11U, 1U, 1U, 0U, 2U, 0U, 0U, 0U, 9U, 0U, 1U,
+                                     0U, 5U, 0U, 0U, 0U,  3U, 0U, 0U, 0U, 8U, 0U, 0U, 0U, 0U, 0U}) {
+        out.u32(word);
+    }
+    out.u64(0);
+    const cfs::Lineage lineage = cfs::decode_promise_record(stored).value().lineage;
+    EXPECT_EQ(lineage.regular_quorum, cfs::testing::equal_votes({1}));
+    EXPECT_EQ(lineage.changes, (cfs::ChangeCount{2, 0x1'0000'0009, 5, {3, 8}}));
 }
 
 TEST(VotingRule, NeedsMoreThanHalfOrHalfWithTheTieBreak) {

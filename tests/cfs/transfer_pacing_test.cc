@@ -27,8 +27,8 @@ Replica with_backlog() {
 }
 
 struct PacedTransfer {
-    explicit PacedTransfer(std::uint64_t number = kTakesPieces | 1U)
-        : pacer(TransferReceiver({kAsker, Life{5}, number}, kDonor, own.snapshot())) {}
+    PacedTransfer()
+        : pacer(TransferReceiver({kAsker, Life{5}, kTakesPieces | 1U}, kDonor, own.snapshot())) {}
 
     // One round trip: each request that is due, and its reply.
     void exchange() {
@@ -128,24 +128,15 @@ TEST(TransferPacing, TwoTransfersOnOneLineDoNotOutbidEachOther) {
     }
 }
 
-TEST(TransferPacing, WholeRepliesComeOneAtATimeOnASlowLine) {
-    PacedTransfer transfer(1);  // as a donor of release 94bb336 sees it
-    transfer.finish();
-    EXPECT_GT(std::ranges::max(transfer.bursts), kTransferDataMax / 2);
-    EXPECT_LE(std::ranges::max(transfer.bursts), kTransferBytesMax);
-}
-
 TEST(TransferPacing, OnlyTheFirstRequestIsRepeatedAndNoneIsAnsweredTwice) {
-    for (const std::uint64_t number : {std::uint64_t{1}, kTakesPieces | 1U}) {
-        PacedTransfer transfer(number);
-        for (int round = 0; round < 3; ++round) {
-            const auto requests = transfer.pacer.ask({});
-            EXPECT_EQ(transfer.pacer.ask_again(), round == 0 ? requests : std::vector<Message>{});
-            const Message reply = transfer.replies.answer(requests.at(0)).value();
-            EXPECT_TRUE(transfer.replies.answer(requests.at(0)).value().empty());
-            EXPECT_EQ(transfer.pacer.take({}, reply).value(), TransferReceiver::Taken::kTaken);
-            EXPECT_EQ(transfer.pacer.take({}, reply).value(), TransferReceiver::Taken::kIgnored);
-        }
+    PacedTransfer transfer;
+    for (int round = 0; round < 3; ++round) {
+        const auto requests = transfer.pacer.ask({});
+        EXPECT_EQ(transfer.pacer.ask_again(), round == 0 ? requests : std::vector<Message>{});
+        const Message reply = transfer.replies.answer(requests.at(0)).value();
+        EXPECT_TRUE(transfer.replies.answer(requests.at(0)).value().empty());
+        EXPECT_EQ(transfer.pacer.take({}, reply).value(), TransferReceiver::Taken::kTaken);
+        EXPECT_EQ(transfer.pacer.take({}, reply).value(), TransferReceiver::Taken::kIgnored);
     }
 }
 

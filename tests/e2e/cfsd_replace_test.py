@@ -70,6 +70,7 @@ class Replace(files.FilesTest):
 
     def a_replace_is_one_operation(self):
         done = self.replace(1, "counted", *"abcdefghij")
+        self.write(1, "large", "x" * 2000)  # this moves the journal into the tables
         self.spread(1, 3)
         self.stop(3)
         operations = int(self.lab.run(3, "python3", "-c", COUNT_RECORDS, DATABASE, "/counted"))

@@ -33,9 +33,10 @@ struct Parts {
         storage.record_.origin = EpochName{7};
         add_write(storage.record_.lineage, {1, 1});
         publisher.mark();
+        exchange.formats_.own_ = Format::k12;
         for (const NodeId node : group.nodes()) {
             exchange.on(node, exchange.own_hello());
-            exchange.formats_.members_[node].highest = Format::k9;
+            exchange.formats_.members_[node].announced = Format::k12;
         }
         expect_sound();
     }

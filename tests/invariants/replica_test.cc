@@ -43,7 +43,7 @@ TEST(Replica, TheEpochAndItsOperations) {
          }},
         {"an epoch without one order applied what was not ordered",
          [](Parts& p) {
-             p.exchange.formats_.members_.at(kThird).highest = Format::k8;
+             p.exchange.formats_.members_.at(kThird).announced = Format::kOnCorosync;
              p.at(kReceived).epoch->operation_applied(true);
              p.invariants.end_epoch();
          }},
@@ -291,7 +291,7 @@ TEST(Replica, TheProposalOfAnAutomaticOverride) {
         {"an override is proposed before its time",
          [](Overriding& o) { *o.automatic.seen_.worked_at += 1ms; }},
         {"an override is proposed without the consent of a member",
-         [](Overriding& o) { o.hello(kThird).claims->follows_quorum = false; }},
+         [](Overriding& o) { o.hello(kThird).claims.follows_quorum = false; }},
         {"an override is proposed beside a silent member that may have gone on",
          [](Overriding& o) { o.exchange.round_.facts.heard.erase(kThird); }},
         {"an override is proposed without files", [](Overriding& o) { o.storage.state() = {}; }},

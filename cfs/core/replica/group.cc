@@ -67,6 +67,7 @@ void Group::leave() {
     ring_nodes_.clear();
     nodes_.clear();
     unmet_.clear();
+    older_.clear();
     quorum_ = {};
     kept_quorum_ = false;
     established_ = false;

@@ -29,6 +29,7 @@ class Group {
     void understood(NodeId node) { understood_.insert(node); }
     // A member uses a later format, so the order of this view is not known here.
     void met_newer_format() { newer_format_ = true; }
+    void set_older(std::vector<NodeId> nodes) { older_ = std::move(nodes); }
     void set_established(bool established) noexcept { established_ = established; }
     // This replica is synced in an open epoch, with these members.
     void shares_epoch(const Voting& votes, const std::vector<NodeId>& synced);
@@ -50,10 +51,13 @@ class Group {
     [[nodiscard]] bool established() const noexcept { return established_; }
     [[nodiscard]] bool yields_to_foreign() const { return !foreign_.empty() && !established_; }
     [[nodiscard]] bool newer_format() const noexcept { return newer_format_; }
+    // The members whose release is too old to write with, ascending.
+    [[nodiscard]] const std::vector<NodeId>& older() const noexcept { return older_; }
     [[nodiscard]] bool is_understood(NodeId node) const { return understood_.contains(node); }
     // Whether the replica may propose, promise, order and acknowledge.
     [[nodiscard]] bool may_act() const {
-        return quorum_.quorate && !yields_to_foreign() && !newer_format_ && joined();
+        return quorum_.quorate && !yields_to_foreign() && !newer_format_ && older_.empty() &&
+               joined();
     }
 
     // Whether half of the votes may be a replica quorum: the ring has exactly half and a quorum
@@ -81,6 +85,7 @@ class Group {
     std::set<NodeId> understood_;
     std::map<NodeId, Instant> unmet_;
     bool newer_format_ = false;
+    std::vector<NodeId> older_;
     QuorumIs quorum_;
     bool kept_quorum_ = false;
     bool device_votes_ = false;

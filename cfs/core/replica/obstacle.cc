@@ -32,6 +32,8 @@ const char* to_string(Obstacle obstacle) noexcept {
             return "this node is not in the node list";
         case Obstacle::kNewer:
             return "a member uses a newer protocol version";
+        case Obstacle::kOlder:
+            return "a member runs a release older than 0.12.0";
         case Obstacle::kDiskFull:
             return "the disk is full";
         case Obstacle::kStoreFailed:

@@ -16,7 +16,7 @@ std::size_t TransferPacer::in_flight() const {
 TransferPacer::Messages TransferPacer::ask(totem::Instant now) {
     constexpr auto kLongLine = 10 * TransferWindow::kDelay;
     const bool small =
-        in_pieces_ && last_round_trip_ >= kLongLine && fetched_bytes() < 2 * TransferWindow::kFirst;
+        last_round_trip_ >= kLongLine && fetched_bytes() < 2 * TransferWindow::kFirst;
     const std::size_t in_window = (window_.bytes() + kTransferDataMax - 1) / kTransferDataMax;
     const std::size_t places = in_window + (small ? 1 : 0);
     Messages fresh;
@@ -37,8 +37,8 @@ TransferPacer::Messages TransferPacer::ask(totem::Instant now) {
 
 std::vector<std::byte> TransferPacer::message_for(std::uint32_t number,
                                                   const Request& request) const {
-    if (!in_pieces_) {
-        return request.bytes;
+    if (number == 1) {
+        return request.bytes;  // its reply is small
     }
     return encode(PieceAsked{.head = {receiver_.id(), receiver_.donor(), number},
                              .offset = static_cast<std::uint32_t>(request.reply.size()),
@@ -64,14 +64,13 @@ totem::Result<TransferReceiver::Taken, TransferError> TransferPacer::take(totem:
         return TransferReceiver::Taken::kIgnored;
     }
     Request& request = found->second;
-    const auto piece = peek->is_piece ? decode_piece(message) : Piece{peek->head, 0, true, message};
+    const auto piece = decode_piece(message);
     if (!piece) {
         return totem::Unexpected{TransferError{TransferProblem::kMalformed, piece.error()}};
     }
     if (piece->offset != request.reply.size()) {
         return TransferReceiver::Taken::kIgnored;  // it came twice
     }
-    in_pieces_ = peek->is_piece;
     last_round_trip_ = now - *request.asked_at;
     window_.measured(last_round_trip_, piece->bytes.size() * in_flight());
     request.asked_at.reset();

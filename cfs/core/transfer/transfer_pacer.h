@@ -1,8 +1,6 @@
 // TransferPacer: sends the requests of a TransferReceiver as its window allows, and fetches each
 // reply in pieces that fit into that window.
 //
-// A donor of release 94bb336 sends only whole replies. Its first reply shows that.
-//
 // Source: docs/internals/replication-timing.md, "A state transfer".
 #pragma once
 
@@ -57,7 +55,6 @@ class TransferPacer {
     TransferReceiver receiver_;
     TransferWindow window_;
     std::map<std::uint32_t, Request> requests_;  // without a whole reply, by number
-    bool in_pieces_ = false;                     // the donor can send them
     totem::Duration last_round_trip_{};
 };
 

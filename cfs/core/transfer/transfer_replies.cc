@@ -17,7 +17,7 @@ TransferReplies::Reply TransferReplies::answer(Bytes request) {
         return piece_for(*asked);
     }
     Reply reply = answer_once(peek->head, request);
-    if (!reply || reply->empty() || (peek->head.id.number & kTakesPieces) == 0) {
+    if (!reply || reply->empty()) {
         return reply;
     }
     return encode(Piece{peek->head, 0, true, *reply});

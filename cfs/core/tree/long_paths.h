@@ -1,7 +1,7 @@
 // The limit on the length of a path, beyond which neither a backup nor an import works.
 //
 // It is no rule of the tree, whose rules must be the same in all releases. The caller's mount
-// enforces it, so an older release, or renames on two nodes at once, can still exceed it.
+// enforces it, so a stored tree, or renames on two nodes at once, can still exceed it.
 #pragma once
 
 #include <cstddef>

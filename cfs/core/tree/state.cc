@@ -21,7 +21,6 @@ std::string joined(std::string directory, std::string_view name) {
 }
 
 // The history records all three kinds of rename and Put as one, and both kinds of bookkeeping.
-// Older releases can then fetch it.
 std::uint8_t recorded_kind(const Change& change) {
     if (std::holds_alternative<RaiseVersion>(change)) {
         return static_cast<std::uint8_t>(Change{DiscardChunks{}}.index() + 1);

@@ -33,7 +33,7 @@ class PublishedTest : public ::testing::Test {
 constexpr std::array kRefusing{
     Obstacle::kStarting, Obstacle::kNoQuorum,    Obstacle::kForeign, Obstacle::kInsufficient,
     Obstacle::kBehind,   Obstacle::kConflict,    Obstacle::kVoting,  Obstacle::kEarlierVotes,
-    Obstacle::kNewer,    Obstacle::kStoreFailed, Obstacle::kStopped};
+    Obstacle::kNewer,    Obstacle::kStoreFailed, Obstacle::kStopped, Obstacle::kOlder};
 
 TEST_F(PublishedTest, NothingIsShownAsWritableOnceTheLeaseHasEnded) {
     published_.publish_lease_end(cfs::clock_now() + std::chrono::hours{1});

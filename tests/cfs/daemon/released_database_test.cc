@@ -185,7 +185,7 @@ TEST_F(Format2Database, OpensWholeAndThenStoresAChmod) {
     static_cast<void>(state.apply(0, {{NodeId{1}, Life{1}, 1}, 0, SetOwnerOnly{inode, true}}));
     ASSERT_TRUE(store().commit(state.take_batch()));
     open();
-    EXPECT_EQ(format_of(path()), 3);
+    EXPECT_EQ(format_of(path()), 4);  // the change is in the journal
     EXPECT_EQ(format_of(std::filesystem::directory_iterator(backups())->path()), 2);
     EXPECT_TRUE(loaded().state.tree().find(inode)->owner_only);
     EXPECT_EQ(loaded().state.digest(), state.digest());

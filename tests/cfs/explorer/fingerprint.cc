@@ -148,8 +148,8 @@ void Fingerprint::add(Hello hello) {
     if (hello.history.branch) {
         renumber(hello.history.branch->epoch);
     }
-    if (hello.claims && hello.claims->details) {
-        renumber(hello.claims->details->serving_since);
+    if (hello.claims.details) {
+        renumber(hello.claims.details->serving_since);
     }
     rename(hello.history.origin);
     rename(hello.history.lineage);

@@ -43,7 +43,7 @@ TEST_F(MountContent, EachCallIsOneOperation) {
     }
     EXPECT_EQ(rename("tmp", "f"), 0);
     EXPECT_EQ(files.kinds(), (std::vector{Change{Create{}}.index(), Change{Write{}}.index(),
-                                          Change{Truncate{}}.index(), Change{Rename{}}.index()}));
+                                          Change{Truncate{}}.index(), Change{Move{}}.index()}));
 }
 
 TEST_F(MountContent, WhoTakesALockNextReadsWhatWasWrittenUnderIt) {

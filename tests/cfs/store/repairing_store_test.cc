@@ -259,8 +259,7 @@ TEST_F(Repairing, AConfirmedVersionSurvivesAKillAndACleanStop) {
     for (const bool killed : {true, false, true}) {
         replica.put("f", std::to_string(++replica.time));
         Batch batch = replica.state.take_batch();
-        batch.promise = {
-            1, encode(PromiseRecord{.lineage = {.confirmed = replica.time}, .format = Format::k8})};
+        batch.promise = {1, encode(PromiseRecord{.lineage = {.confirmed = replica.time}})};
         ASSERT_TRUE(store->commit(batch));
         killed ? kill() : store.reset();
         ASSERT_FALSE(open());

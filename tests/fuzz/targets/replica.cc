@@ -106,23 +106,20 @@ Buffers messages() {
     const HistoryReport history{point, Position{2, 3}, epoch, true, lineage, TreeAge{7, 8}};
     const HistoryChoice choice{3, lineage.last_write(), {WriteMark{}}};
     const Buffer payload = buffer_of("payload");
-    return {encode(Hello{ViewName{1}, 2, 0, 3, name_of(votes), earlier, history, choice, false,
-                         Claims{{7, 8}, true}}),
+    return {encode(HelloCopy{ViewName{1}, 2, 0, payload}),
             encode(Propose{StageName{1}, 8, point, votes, earlier, epoch, lineage}),
-            encode(Hello{ViewName{1}, 2, 0, 3, name_of(votes), earlier, history, choice, false,
-                         Claims{.landmarks = {9}}, Format::k8, 8}),
+            encode(Hello{ViewName{1}, 2, 3, name_of(votes), earlier, history, choice, false,
+                         Claims{.landmarks = {9}}}),
             encode(Hello{.claims = Claims{.details = Claims::Details{4, true, 2}},
-                         .format = Format::k10,
-                         .announced = 10}),
-            encode(Transfer{payload, lineage, Format::k8}),
-            encode(PromiseRecord{.lineage = lineage, .format = Format::k8}),
+                         .announced = Format::k12}),
+            encode(Transfer{payload, lineage, true}),
             encode(Promised{epoch}),
             encode(Operate{epoch, {payload}}),
             encode(Progress{epoch, 10, 11, 9, 10}),
-            encode(Progress{epoch, 10, 11, 9, 10, 3, cfs::Format::k12}),
+            encode(Progress{epoch, 10, 11, 9, 10, 3}),
             encode(Conflict{StageName{1}, NodeId{2}}),
             encode(Choose{StageName{1}, NodeId{2}}),
-            encode(Transfer{payload, lineage}),
+            encode(Transfer{payload}),
             encode(PromiseRecord{
                 epoch, false, point, earlier, epoch, false, false, choice, {}, lineage})};
 }

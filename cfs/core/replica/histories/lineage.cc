@@ -48,7 +48,7 @@ bool is_change(const Record& record) {
 }
 
 void Lineage::count(const Record& record, std::uint64_t versions) {
-    // The count is encoded among these voters, and older releases must see when they are unknown.
+    // A lineage from an old record lacks these voters. All members must count alike.
     if (regular_quorum.voters.empty() && last_write().regular()) {
         changes = {};
         return;

@@ -31,7 +31,7 @@ enum class Doubt : std::uint8_t { kNothing, kEpochs, kPositions };
 // that they parted later.
 [[nodiscard]] bool forked_earlier(const Lineage& own, const Lineage& other);
 // Whether `own` has made a change since it parted from `other`. Absent if their counts cannot be
-// compared: they are of two clusters, or an older release has applied operations without counting.
+// compared: they are of two clusters, or a stored history has operations that were not counted.
 [[nodiscard]] std::optional<bool> changed_since_fork(const HistoryReport& own,
                                                      const HistoryReport& other);
 
