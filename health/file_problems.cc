@@ -130,10 +130,7 @@ class FileCheck {
     void check_absent(const ReplicaFacts& replica) {
         const bool remote = replica.node != facts_->self;
         if (replica.presence == Presence::kDown) {
-            // Release 0641bc7 replicates, but takes no requests.
-            if (remote && contains(own().members, replica.node)) {
-                add_other_release(replica.node);
-            } else if (!runs_pmxcfs(*found_, replica.node)) {
+            if (!runs_pmxcfs(*found_, replica.node)) {
                 add_down(replica.node);
             }
         } else if (const Findings silent = silent_members(); remote && !silent.empty()) {
@@ -169,16 +166,13 @@ class FileCheck {
         merge(*found_, finding);
     }
 
-    void add_other_release(NodeId node) {
-        merge(*found_, {.cause = Cause::kMixedReleases, .nodes = {node}, .variant = "cfsd"});
-    }
-
     void check_release(const ReplicaFacts& replica) {
         if (replica.release == facts_->release) {
             return;
         }
         if (replica.node != facts_->self) {
-            add_other_release(replica.node);
+            merge(*found_,
+                  {.cause = Cause::kMixedReleases, .nodes = {replica.node}, .variant = "cfsd"});
             return;
         }
         found_->push_back(

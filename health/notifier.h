@@ -67,9 +67,8 @@ class Incidents {
         std::uint32_t messages = 0;  // odd while it lasts
         Millis absent = 0;           // for how long
         std::string record{};        // as it was reported; empty once it has ended
-        // Release 0.4.0 sends neither of these.
-        Millis age = 0;           // since it was first seen; 0: unknown
-        std::uint32_t place = 0;  // of the record in its message
+        Millis age = 0;              // since it was first seen; 0: unknown
+        std::uint32_t place = 0;     // of the record in its message
     };
     struct Ended {
         std::string record{};

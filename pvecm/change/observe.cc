@@ -92,7 +92,6 @@ totem::Result<change::Observation, std::string> observe(Context& context,
         return totem::Unexpected{view.error().text};
     }
     const bool knet = running.totem.transport == config::Transport::kKnet;
-    // Release 0641bc7 has no such keys. No link then counts as working, which only links need.
     const auto paths = context.cluster.keys(knet ? "stats.knet." : "stats.path.");
     if (!versions) {
         return totem::Unexpected{versions.error().text};

@@ -45,7 +45,7 @@ std::optional<std::string> why_lock_is_futile(const Context& context) {
 
 }  // namespace
 
-// The name is the one by which release 94bb336 keeps joins apart.
+// 0.12.0 takes the same lock.
 ClusterLock::Place change_lock(const Context& context) {
     return {Cfsd(context).mount(), "nodelist", context.lock_path + ".nodelist", context.var_lib};
 }

@@ -91,12 +91,8 @@ totem::Result<Floors, std::string> parse_floors(std::string_view text) {
                 "must be properties or commands with a percentage from 0 to 100, as in "
                 "Q17=60,S3=85"};
         }
-        const auto words = property_words(property);
-        if (!words && !is_command_name(property)) {
+        if (!property_words(property) && !is_command_name(property)) {
             return totem::Unexpected<std::string>{unknown_floor_text(property)};
-        }
-        if (words && words->name == "retired") {
-            floors.erase(property);  // scripts for earlier releases may still name it
         }
     }
     return floors;

@@ -46,8 +46,8 @@ std::vector<std::pair<Event, std::string>> pinned_lines() {
          "margin 1 7 9 peer=2 what=round_trip duration=4 heard=5 fresh=6 count=8"},
         {Offload{}, "offload 1 7 9"},
         {Invariant{}, "invariant 1 7 9"},
-        {Peer{contact, Withdrawal::kFlapping},
-         "peer 1 7 9 peer=2 via=3 what=flapping in=lossy network=0 heard=4 echoed=5 fresh=6"},
+        {Peer{contact, Withdrawal::kQuarantined},
+         "peer 1 7 9 peer=2 via=3 what=held in=lossy network=0 heard=4 echoed=5 fresh=6"},
     };
 }
 

@@ -50,8 +50,9 @@ TEST(Health, AProblemIsCriticalOnlyOnItsOwnNode) {
 }
 
 TEST(Health, EveryReadOnlyReasonIsAProblemEvenAnUnknownOne) {
-    for (const char* reason : {"starting", "no-quorum", "foreign", "stalled", "founding", "voting",
-                               "unlisted", "newer", "store-failed", "stopped", "of-the-future"}) {
+    for (const char* reason :
+         {"starting", "no-quorum", "foreign", "stalled", "founding", "voting", "unlisted", "newer",
+          "older", "store-failed", "stopped", "of-the-future"}) {
         Facts facts = cluster_of(3);
         facts.replicas[0].reason = reason;
         EXPECT_TRUE(problems_of(facts).starts_with("read_only/" + std::string(reason) + " 1!"));
@@ -128,8 +129,6 @@ TEST(Health, ANodeBehindACongestedLineDoesNotBlameTheOthers) {
 TEST(Health, OtherReleasesAreNamedAndStillCountAsReplicas) {
     Facts facts = cluster_of(3);
     facts.release = facts.replicas[0].release = "new";
-    facts.replicas[0].members = {NodeId{1}, NodeId{2}, NodeId{3}};
-    facts.replicas[2] = {NodeId{3}, Presence::kDown};
     EXPECT_EQ(problems_of(facts), "mixed_releases/cfsd 23");
     EXPECT_EQ(without(facts, 2), Result::kSafe);
 }

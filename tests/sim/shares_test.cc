@@ -55,10 +55,6 @@ TEST(Shares, APredictionMayBeMissedByOneSeedAndOneInAHundred) {
     EXPECT_TRUE(fails(100, 3));
 }
 
-TEST(Shares, TheFloorOfARetiredPropertyIsIgnored) {
-    EXPECT_EQ(*parse_floors("L12=100,S3=85,L17=1"), (Floors{{"S3", 85}}));
-}
-
 TEST(Shares, AWrongFloorIsRefused) {
     EXPECT_EQ(*parse_floors("Q17=60,S3=85"), (Floors{{"Q17", 60}, {"S3", 85}}));
     for (const char* text : {"", "S3", "S3=", "S3=101", "S3=-1", "S3=5%", "S3=5,", "Z9=5"}) {

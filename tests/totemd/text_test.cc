@@ -216,8 +216,7 @@ TEST(NoticeText, contact) {
               "No direct contact with node 3: relaying frames through node 2");
     EXPECT_EQ(text(TraceKind::kRelayed, 3, 0), "Frames to node 3 are no longer relayed");
     EXPECT_EQ(text(TraceKind::kRelayed, 3, 2), "");
-    EXPECT_TRUE(
-        text(TraceKind::kWithdrawn, 3, 1).starts_with("Node 3 stays out of the ring: most"));
+    EXPECT_TRUE(text(TraceKind::kWithdrawn, 3, 3).starts_with("Node 3 is in quarantine"));
     EXPECT_TRUE(text(TraceKind::kFlapping, 3, 1).starts_with("Contact with node 3 keeps"));
     EXPECT_EQ(text(TraceKind::kWithdrawn, 3, 0), "Node 3 may join the ring again");
     EXPECT_TRUE(text(TraceKind::kContactLost, 0, 1).starts_with("Lost contact with a quorum"));

@@ -361,7 +361,7 @@ Cluster ClusterWatch::build() const {
         cluster.files_follow_quorum = follows == "yes";
     }
     if (const Value* wait = value("quorum.files_disk_wait")) {
-        // corosync and older releases keep an option that they do not know as text.
+        // corosync keeps an option that it does not know as text.
         auto ms = static_cast<std::uint32_t>(wait->number);
         const char* const end = wait->text.data() + wait->text.size();
         const auto read = std::from_chars(wait->text.data(), end, ms);

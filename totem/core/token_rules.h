@@ -53,8 +53,7 @@ class StuckRule {
     void reset() { *this = {}; }
 
     // The token as it leaves this node. Returns the member that has held the aru down for too
-    // long, or kNoNode. The time limit is below the `token` after which older releases of totemd
-    // exclude that member, healthy or not.
+    // long, or kNoNode.
     [[nodiscard]] NodeId visit(const OrfToken& token, const RingConfig& config, Instant now) {
         const bool stuck = seen_ && token.aru == last_aru_ && token.aru_addr == last_addr_ &&
                            token.aru_addr != kNoNode;

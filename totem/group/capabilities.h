@@ -32,7 +32,7 @@ inline constexpr std::uint64_t kFeatureRiders = 2;
 inline constexpr std::uint64_t kFeatureBoundVotes = 4;
 // The node's release knows sleepers (reconfig/change/sleep.h).
 inline constexpr std::uint64_t kFeatureSleep = 8;
-// It follows the quarantine that another node reports, however far away that node is.
+// It follows the quarantine that another node reports. Only 0.12.0 asks for this bit.
 inline constexpr std::uint64_t kFeatureFollowsQuarantine = 16;
 // All features that this release knows.
 inline constexpr std::uint64_t kOwnFeatures = kFeatureLinkLayer | kFeatureRiders |

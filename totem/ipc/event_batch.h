@@ -1,5 +1,5 @@
 // Several events of cpg as one, so that a rotation's messages cost a client one wakeup. A client
-// asks for it with a flag of its join, which corosync and older releases ignore.
+// asks for it with a flag of its join, which corosync ignores.
 //
 // A batch is a header, then whole events without padding. See docs/reference/ipc.md.
 #pragma once

@@ -46,7 +46,7 @@ Peer::Peer(Instant now, NodeId node, const Settings& settings, bool by_pings)
 }
 
 std::span<const Network> Peer::networks() const noexcept {
-    static constexpr Network kAllLinks;  // an older totemd calls them network 0
+    static constexpr Network kAllLinks;
     return by_pings_ ? std::span(&kAllLinks, 1) : std::span(settings_->config.networks);
 }
 

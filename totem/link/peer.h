@@ -21,7 +21,7 @@ namespace totem::link {
 
 class Peer {
   public:
-    // `settings` must outlive the peer. `by_pings`: it is a corosync or an older totemd on knet.
+    // `settings` must outlive the peer. `by_pings`: it is a corosync on knet.
     // It then has one path, over the link that knet's pings choose, and that path is not reported.
     Peer(Instant now, NodeId node, const Settings& settings, bool by_pings = false);
     // Follows a change of the settings. Networks that stay keep their state.

@@ -3,8 +3,8 @@
 // For each peer the best paths are those with the lowest rank in its reports, and among these the
 // highest priority. Data and the token alternate over them, one copy each. The other frames are
 // rare and slow to be repeated, so they go over all of them. Without current reports from a peer,
-// all networks count as its best, and each carries a copy. On knet, a corosync or an older totemd
-// gets one copy, on the link that the pings choose.
+// all networks count as its best, and each carries a copy. On knet, a corosync gets one copy, on
+// the link that the pings choose.
 #pragma once
 
 #include <bitset>

@@ -21,8 +21,7 @@ inline constexpr std::string_view kRingNoAnswer = "ring-no-answer";
 
 inline constexpr std::chrono::seconds kCfsdTimeout{3};
 
-// Without a control socket, as with release 0641bc7, it reads MOUNT/.status, which has no names and
-// no saved changes.
+// If the control socket is lost, it reads MOUNT/.status, which has no names and no saved changes.
 [[nodiscard]] FilesStatus read_files_status(
     const Sources& sources, std::chrono::seconds timeout = under_load(kCfsdTimeout));
 // Asks all of `nodes` at once, with the same default timeout.

@@ -37,7 +37,7 @@ struct Announcement {
     bool starting = false;
     std::vector<Sighting> sightings{};
     std::vector<Incidents::Sent> sent{};
-    bool takes_over = false;  // release 0.4.0 does not
+    bool takes_over = true;  // 0.12.0 takes no offers without it
     Handovers::Offers undelivered{};
 };
 
@@ -69,7 +69,7 @@ class Service {
         const health::Snapshot snapshot = source_.take();
         const totem::Instant now = instant_now();
         const NodeId self = snapshot.facts.self;
-        Announcement own{.takes_over = true};
+        Announcement own;
         for (const auto& finding : excuses_.news(now, snapshot.facts, snapshot.health)) {
             const bool own_interface = finding.cause == ::health::Cause::kInterfaceDown &&
                                        ::health::contains(finding.nodes, self);
@@ -156,9 +156,7 @@ class Service {
             for (const Incidents::Sent& sent : peer->sent) {
                 incidents_.on_peer(now, sent);
             }
-            if (peer->takes_over) {
-                side.offers[node] = peer->undelivered;
-            }
+            side.offers[node] = peer->undelivered;
         }
         return side;
     }

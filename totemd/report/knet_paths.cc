@@ -67,11 +67,8 @@ void KnetPaths::complete(const knet::Port& port, std::vector<link::PathStatus>& 
         }
         path.state = link::PathState::kUp;
         const auto loss = losses_.find({path.peer, path.link});
-        // On the only link, an older totemd's heartbeats tell the loss and its direction.
-        if (peer->links().size() > 1 || !path.heard_at) {
-            path.in.loss_percent = path.out.loss_percent =
-                static_cast<std::uint8_t>(loss != losses_.end() ? loss->second.percent() / 2 : 0);
-        }
+        path.in.loss_percent = path.out.loss_percent =
+            static_cast<std::uint8_t>(loss != losses_.end() ? loss->second.percent() / 2 : 0);
     }
 }
 

@@ -1,5 +1,5 @@
 // KnetPaths: what knet's pings tell about the paths that no heartbeat measures. These lead to a
-// corosync, to an older totemd, or to a node that has not been heard yet.
+// corosync, or to a node that has not been heard yet.
 #pragma once
 
 #include <map>

@@ -36,12 +36,12 @@ class MissedJoins : public testing::Test {
             });
         }
     }
-    // Only node 1 heeds it, as if node 2 ran an older release.
-    void second_announces(bool has_layer, bool has_leases) {
+    // Only node 1 heeds it, as if node 2 ran corosync.
+    void second_announces(bool has_layer) {
         fabric.at(2).running = has_layer;
         fabric.sent.clear();
         fabric.step(1, [&](auto& layer, auto& out) {
-            layer.on_announcement(fabric.now(), {NodeId{2}, has_layer, has_leases}, out);
+            layer.on_announcement(fabric.now(), {NodeId{2}, has_layer}, out);
         });
     }
     totem::link::Leases& leases() { return fabric.at(1).layer->leases(); }
@@ -80,7 +80,7 @@ class MissedJoins : public testing::Test {
 
 TEST_F(MissedJoins, OfACorosync) {
     install_ring();
-    second_announces(false, false);
+    second_announces(false);
     expect_corosync();
 }
 
@@ -88,7 +88,7 @@ TEST_F(MissedJoins, OfACorosyncThatHasReplacedACrashedTotemd) {
     fabric.introduce(2);
     install_ring();
     fabric.settle();
-    second_announces(false, false);
+    second_announces(false);
     expect_corosync();
 }
 
@@ -103,9 +103,9 @@ TEST_F(MissedJoins, OfATotemdThatIsBackAfterItsLeave) {
     second_leaves();
     start(2, kTimeout);
     install_ring();
-    second_announces(true, true);
+    second_announces(true);
     fabric.step(2, [this](auto& layer, auto& out) {
-        layer.on_announcement(fabric.now(), {NodeId{1}, true, true}, out);
+        layer.on_announcement(fabric.now(), {NodeId{1}, true}, out);
     });
     fabric.settle();
     EXPECT_TRUE(holds_grant());
@@ -115,7 +115,7 @@ TEST_F(MissedJoins, OfATotemdThatIsBackAfterItsLeave) {
 
 TEST_F(MissedJoins, TheLeasesKeepTheirFirstBrokenInvariant) {
     install_ring();
-    second_announces(true, true);
+    second_announces(true);
     fabric.run(3 * kTimeout);
     EXPECT_TRUE(holds_grant());
     EXPECT_FALSE(leases().broken_invariant());
@@ -137,13 +137,13 @@ TEST_F(MissedJoins, AJoinOfThatCorosyncLeavesTheLeasesOfTheOldRingOn) {
         layer.receive(fabric.now(), {LinkId{0}, frame, NodeId{2}}, out);
     });
     EXPECT_TRUE(leases().in_force());
-    second_announces(false, false);
+    second_announces(false);
     expect_corosync();
 }
 
 TEST_F(MissedJoins, OfATotemd) {
     install_ring();
-    second_announces(true, true);
+    second_announces(true);
     fabric.run(3 * kTimeout);
     EXPECT_TRUE(holds_grant());
     EXPECT_TRUE(fabric.at(1).inputs.empty());
@@ -151,10 +151,10 @@ TEST_F(MissedJoins, OfATotemd) {
 
 TEST_F(MissedJoins, OfATotemdThatHasReplacedACorosync) {
     install_ring();
-    second_announces(false, false);
+    second_announces(false);
     EXPECT_TRUE(leases().take_grants(fabric.now()).empty());
     start(2, kTimeout);
-    second_announces(true, true);
+    second_announces(true);
     EXPECT_TRUE(leases().in_force());
     EXPECT_FALSE(holds_grant());  // none is assumed
     install_ring();
@@ -166,18 +166,11 @@ TEST_F(MissedJoins, OfATotemdThatHasReplacedACorosync) {
 TEST_F(MissedJoins, OfATotemdWithoutFastExclusion) {
     start(2, 0ms);
     install_ring();
-    second_announces(true, true);
+    second_announces(true);
     fabric.run(kTimeout / 10);
     EXPECT_FALSE(leases().in_force());
-    second_announces(true, true);
+    second_announces(true);
     EXPECT_FALSE(leases().in_force());
-}
-
-TEST_F(MissedJoins, OfAReleaseWithoutLeases) {
-    install_ring();
-    second_announces(true, false);
-    EXPECT_FALSE(leases().in_force());
-    EXPECT_TRUE(fabric.at(1).layer->contacts().peers.front().capable);
 }
 
 }  // namespace

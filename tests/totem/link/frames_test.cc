@@ -42,12 +42,12 @@ TEST(Frames, AHeartbeatHasTheDocumentedBytes) {
 TEST(Frames, AContactReportAnEnvelopeAndTheMarkHaveTheDocumentedBytes) {
     totem::FramePool pool;
     totem::link::Heartbeat heartbeat;
-    heartbeat.contact = {1, 2, 3, 4, true, totem::link::Withdrawal::kFlapping, {}};
+    heartbeat.contact = {1, 2, 3, 4, true, {}};
     heartbeat.contact->gossip.push_back({});
     heartbeat.contact->gossip.push_back({5, 2});
     const totem::FrameRef frame = encode(pool, heartbeat);
     EXPECT_EQ(hex(frame.slice(66, frame.size() - 66)),
-              "010000000200000000000000030000000000000004000000010202001f45");
+              "010000000200000000000000030000000000000004000000010002001f45");
     EXPECT_EQ(totem::link::decode_heartbeat(frame.bytes()), heartbeat);
     EXPECT_FALSE(totem::link::decode_heartbeat(frame.bytes().first(frame.size() - 1)));
 
@@ -62,8 +62,6 @@ TEST(Frames, AContactReportAnEnvelopeAndTheMarkHaveTheDocumentedBytes) {
     const totem::FrameRef marked = totem::link::mark(pool, plain.bytes(), 7, true);
     EXPECT_EQ(hex(marked), hex(plain) + "514c01000700000001000000");
     EXPECT_TRUE(totem::link::decode_introduction(marked.bytes()).value().leases);
-    const auto released = totem::link::decode_introduction(marked.bytes().first(plain.size() + 8));
-    EXPECT_TRUE(released.value().marked && !released.value().leases);
     EXPECT_FALSE(totem::link::decode_introduction(plain.bytes()).value().marked);
     EXPECT_TRUE(totem::link::decode_introduction(marked.bytes()).value().marked);
     EXPECT_EQ(totem::decode_join(marked.bytes()).value().proc, join.proc);

@@ -1,4 +1,4 @@
-// On knet, each peer is served by what it is: this release, an older totemd, or a corosync.
+// On knet, each peer is served by what it is: a totemd or a corosync.
 #include <algorithm>
 #include <string>
 
@@ -108,27 +108,6 @@ TEST_F(KnetPeers, ACorosyncOutsideTheRingGetsNoPiecesOfARetransmission) {
     fabric.send(1, 0, fabric.data(1, 5000));
     EXPECT_EQ(std::ranges::count(fabric.sent, 2U, &Packet::to), 4);
     EXPECT_EQ(std::ranges::count(fabric.sent, 3U, &Packet::to), 0);
-}
-
-TEST_F(KnetPeers, AnOlderTotemdGetsTheHeartbeatsOfOneNetworkUntilItIsUpgraded) {
-    start();
-    totem::link::Heartbeat heartbeat;
-    heartbeat.origin = {NodeId{3}, 77, 1};
-    from_node_3(encode(fabric.pool(), heartbeat), 1);
-    fabric.run(200ms);
-    int heartbeats = 0;
-    for (const Packet& packet : fabric.sent) {
-        if (packet.to == 3) {
-            const auto sent = totem::link::decode_heartbeat(packet.frame.bytes());
-            ASSERT_TRUE(packet.by_pings && sent && sent->reports.size() == 1);
-            heartbeats += sent && sent->reports[0].rank == totem::link::Rank::kGood ? 1 : 0;
-        }
-    }
-    EXPECT_GE(heartbeats, 2);
-    heartbeat.origin = {NodeId{3}, 78, 1};
-    heartbeat.knet_links = true;
-    from_node_3(encode(fabric.pool(), heartbeat), 1);
-    EXPECT_EQ(copies().find('p'), std::string::npos);
 }
 
 }  // namespace

@@ -212,20 +212,6 @@ TEST_F(QuarantineTest, SparesAPeerWhoseRoundTripSuddenlyGrows) {
     EXPECT_FALSE(ever_quarantined(1));
 }
 
-TEST_F(QuarantineTest, IsLeftToAnOlderReleaseThatIsTooFarAwayToFollow) {
-    const auto announce = [this](unsigned to, unsigned older) {
-        ring.step(to, [&](auto& layer, auto& out) {
-            layer.on_announcement(ring.now(), {NodeId{older}, true, true, true}, out);
-        });
-    };
-    announce(1, 2);
-    announce(2, 1);
-    starve();
-    ring.delay_of = [](const Packet& /*any*/) { return std::optional<Duration>(kTimeout / 50); };
-    ring.run(2s);
-    EXPECT_TRUE(admitted());
-}
-
 TEST_F(QuarantineTest, TakesARoundTripOfSecondsForABreak) {
     ring.delay_of = [](const Packet& p) {
         return std::optional<Duration>(p.from == 3 || p.to == 3 ? 1s : Fabric::kDelay);

@@ -1,4 +1,4 @@
-// AES keys are replaced by volume, also beside nodes of the first release, which never do that.
+// AES keys are replaced by volume.
 #include "tests/totem/net/seal_fixture.h"
 
 namespace totem::net::test {
@@ -21,9 +21,6 @@ constexpr std::string_view kOldLate =  // of node 2, AES, counter 20
 constexpr std::string_view kOldAes =  // of node 1, counter 3
     "51530105b45bf0990100000003000000000000000102030405060708090a0b0c0d0e0f10"
     "7a8c3934f56b8b6c026562a3d749bdd9dff398";
-constexpr std::string_view kOldChaCha =  // of node 1, counter 8
-    "51530101b45bf0990100000008000000000000000102030405060708090a0b0c0d0e0f10"
-    "d1cc2aa13887c5a429ac40b83070d6370218bc";
 
 Bytes from_hex(std::string_view hex) {
     Bytes bytes;
@@ -120,16 +117,12 @@ TEST_F(Subkeys, FollowRestartsAndAChangeOfTheClusterKey) {
     send_until_second_subkey();
 }
 
-TEST_F(Subkeys, BesideTheFirstReleaseChaChaTakesOverUntilThatNodeIsUpgraded) {
+TEST_F(Subkeys, FramesUnderTheFirstKeyKeepTheirBytes) {
     EXPECT_EQ(one().verdict(from_hex(kOldJoin)), Verdict::kUnproven);
     EXPECT_EQ(one().verdict(from_hex(kOldAnswer)), Verdict::kHandshake);
     EXPECT_EQ(bytes_of(one().hear(from_hex(kOldLate)).frame), bytes_of("old"));
 
     EXPECT_EQ(one().say(kTwo, "old"), from_hex(kOldAes));
-    for (std::uint64_t counter = 4; counter < kFramesPerKey; ++counter) {
-        EXPECT_TRUE(uses_aes(one().say(kTwo, "old")));
-    }
-    EXPECT_EQ(one().say(kTwo, "old"), from_hex(kOldChaCha));
 
     introduce(two(), one());
     const Bytes frame = one().say(kTwo, "new");
