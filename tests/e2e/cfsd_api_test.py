@@ -281,10 +281,10 @@ class ThreeNodes(api_lab.ApiTest):
         self.wait_reply(one, pve2.get_status("kv/new", "node2"), (0, b"1"))
 
     @harness.long_only
-    def test_removals_cross_a_cut_to_release_0_8_and_values_survive_its_upgrade(self):
+    def test_removals_cross_a_cut_to_the_last_release_and_values_survive_its_upgrade(self):
         self.ring([OURS] * 3)
         self.stop(3)
-        self.lab.programs[3] = harness.released("07e6ad37")
+        self.lab.programs[3] = harness.released()
         self.start(3)
         clients = {node: self.connect(node) for node in (1, 3)}
 
@@ -339,7 +339,7 @@ class ThreeNodes(api_lab.ApiTest):
     def test_beside_a_released_cfsd(self):
         self.lab = self.cluster([OURS] * 3)
         self.lab.start()
-        self.lab.programs[3] = harness.released("0641bc7")
+        self.lab.programs[3] = harness.released()
         self.start(1)
         self.start(2)
         self.start(3)

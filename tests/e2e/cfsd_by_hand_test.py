@@ -48,27 +48,15 @@ class Recipes(proxmox_lab.ProxmoxTest):
         self.wait_status([1], writable=True, local=True)
         self.assertEqual(self.read(1, GUEST), "memory: 512")
 
-    def work_in_local_mode(self, older=()):
+    def test_the_survivors_work_in_local_mode_stays(self):
         self.begin(2)
         self.shut_down(1)
         self.shut_down(2)
-        self.lab.programs = {node: harness.released("9979f30b") for node in older}
         self.start(2, "-l")
         self.write(2, GUEST, "memory: 1024")
         self.stop(2)
         self.boot(2, 1)
-
-    def test_the_survivors_work_in_local_mode_stays(self):
-        self.work_in_local_mode()
         self.assert_nothing_lost(**{GUEST: "memory: 1024"})
-
-    @harness.long_only
-    def test_beside_an_older_release_both_nodes_agree_to_save_it(self):
-        for older in 1, 2:
-            self.work_in_local_mode([older])
-            self.wait_regular([1, 2])
-            self.assertEqual(self.saved_files(2), {GUEST: "memory: 1024"})
-            self.lab.close()
 
 
 class StockReplacement(proxmox_lab.DeviceTest):

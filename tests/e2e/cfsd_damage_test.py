@@ -214,8 +214,8 @@ class BesideConfigDb(DamageTest):
 
 class Downgrade(DamageTest):
     @harness.long_only
-    def test_release_78ee305_uses_the_database_in_between(self):
-        for programs in harness.released("78ee305"), harness.BIN:
+    def test_the_last_release_uses_the_database_in_between(self):
+        for programs in harness.released(), harness.BIN:
             self.keep(3, 5)
             self.stop(3)
             self.lab.programs[3] = programs

@@ -187,30 +187,6 @@ class OnTotemd(PmxcfsTest):
         for node in 1, 2:
             self.wait_told(node, "quorate")
 
-    @harness.long_only
-    def test_an_older_totemd_is_stopped(self):
-        older = harness.released("78ee305")
-        self.ring([OURS] * 3)
-        self.lab.stop(3)
-        self.lab.programs[3] = older
-        self.lab.start(3)
-        self.lab.wait_members([1, 2, 3], 20)
-        self.wait_writable([1, 2, 3])
-        self.one_of_three("disconnected", "stopped")
-
-    @harness.long_only
-    def test_an_older_cfsd_needs_it_off_the_ring(self):
-        older = harness.released("78ee305")
-        self.ring([OURS] * 3)
-        self.stop(2)
-        self.lab.programs[2] = older
-        self.start(2)
-        self.wait_writable([1, 2, 3])
-        self.start_pmxcfs(3)
-        self.wait_told(3, "disconnected")
-        self.wait_writable([1, 2])
-        self.write(2, "after", "x")
-
 
 class OnCorosync(PmxcfsTest):
     def test_one_of_three(self):

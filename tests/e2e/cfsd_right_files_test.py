@@ -134,7 +134,7 @@ class Outages(proxmox_lab.ProxmoxTest):
     def test_two_histories_meet_halfway_through_an_upgrade(self):
         self.begin(3)
         for older in 1, 3:
-            self.replace_cfsd(older, harness.released("5a0012a"))
+            self.replace_cfsd(older, harness.released())
             self.delete_guest_on_third()
             self.heal()
             self.wait_regular([1, 2, 3])

@@ -110,17 +110,6 @@ class RepairedNode(ServiceTest):
     def test_meets_a_new_majority_over_knet(self):
         self.meets_a_new_majority("knet")
 
-    @harness.long_only
-    def test_beside_an_older_cfsd_the_majority_is_kept(self):
-        self.outage()
-        self.start(1)
-        self.stop(1)  # the older release opens the database only after a clean stop
-        self.lab.programs[1] = harness.released("78ee305")
-        self.boot(1)
-        self.wait_synced([1, 3])
-        self.assertEqual(self.read(3, "both"), "of the outage")
-        self.assertEqual(self.saved_files(3)["both"], "live")
-
 
 class Restore(ServiceTest):
     def part(self, count, before, lost, kept):

@@ -128,13 +128,11 @@ add_case(PEERS, "knet", 10, 50)
 
 
 @harness.long_only  # it builds the release first
-class BesideRelease94bb336(SlowLineTest):
-    """That release sends and takes only whole replies, which udpu carries at 10 Mbit/s."""
-
+class BesideTheLastRelease(SlowLineTest):
     def catch_up(self, old_nodes):
         self.lab = self.cluster([OURS] * 3)
         self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.programs = dict.fromkeys(old_nodes, harness.released("94bb336"))
+        self.lab.programs = dict.fromkeys(old_nodes, harness.released())
         self.lab.start()
         for node in self.lab.nodes():
             self.start(node)

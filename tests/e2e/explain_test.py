@@ -203,14 +203,6 @@ class OtherRings(explain_lab.Explain):
         self.healthy()
         self.departure((1,), "crash", {3})
 
-    def test_with_release_0641bc7(self):
-        lab = self.ring(start=False)
-        lab.programs[2] = harness.released("0641bc7")
-        lab.start()
-        self.healthy()
-        self.crash_beside_corosync()
-        self.assertIn("keeps no records", lab.run(2, PVECM, "explain"))
-
     def test_on_knet(self):
         lab = self.ring(transport="knet", networks=2)
         self.crash()

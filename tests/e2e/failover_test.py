@@ -93,9 +93,6 @@ class SilentNode(failover_lab.FailoverTest):
     def test_a_ring_with_corosync_on_knet(self):
         self.until_the_last_node_leaves(harness.PEERS, transport="knet", secauth=True)
 
-    def test_a_ring_with_release_0641bc7(self):
-        self.until_the_last_node_leaves(harness.OURS, programs={5: harness.released("0641bc7")})
-
 
 @long_only
 class CutPair(failover_lab.FailoverTest):

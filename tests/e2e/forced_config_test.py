@@ -214,9 +214,9 @@ class Upgrade(Convergence):
             self.assertEqual(self.file(node, "/etc/pve/kept"), "kept\n")
             self.assertNotRegex(lab.log(node), "cannot be read|unreadable")
 
-    def test_files_travel_during_a_rolling_upgrade_from_78ee305(self):
+    def test_files_travel_during_a_rolling_upgrade(self):
         lab = self.start(3)
-        old = os.path.join(harness.released("78ee305"), "totemd")
+        old = os.path.join(harness.released(), "totemd")
         for node in (1, 2, 3):
             lab.stop_daemons(node, ["totemd"])
             lab.shell(node, "rm /var/lib/corosync/totemd_*; setsid --fork %s -f </dev/null >/dev/null 2>&1" % old)

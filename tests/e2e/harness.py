@@ -23,6 +23,7 @@ SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file_
 BUILD = os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "build")))
 LAB = os.path.join(SOURCE, "tests", "support", "lab")
 BUILD_RELEASED = os.path.join(SOURCE, "tests", "support", "build-released")
+LAST_RELEASE = "7c5cba9"  # 0.12.0
 PEER = os.path.join(BUILD, "peer")
 BIN = os.path.join(BUILD, "bin")
 PVECM = os.path.join(BIN, "pvecm")
@@ -115,7 +116,7 @@ def unpack_peer():
     subprocess.run([os.path.join(SOURCE, "packaging", "unpack-peer"), PEER], check=True)
 
 
-def released(commit, optimised=False):
+def released(commit=LAST_RELEASE, optimised=False):
     """The directory with the programs of a release, which are built at the first call. Only optimised ones are a
     baseline for measurements."""
     return subprocess.check_output([BUILD_RELEASED, *["--optimised"] * optimised, commit], text=True).strip()

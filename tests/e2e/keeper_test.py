@@ -207,7 +207,7 @@ class Troubles(KeeperTest):
         self.assert_one_cluster([1])
         lab.stop_daemons(1, ["totemd"])
         lab.shell(1, "rm /run/totemd.*")
-        lab.shell(1, "setsid --fork %s -f </dev/null &>/dev/null" % os.path.join(harness.released("a1b94d6"), "totemd"))
+        lab.shell(1, "setsid --fork %s -f </dev/null &>/dev/null" % os.path.join(harness.released(), "totemd"))
         for _ in range(2):
             lab.wait_members([1], 15)
             lab.stop_daemons(1, ["totemd"])

@@ -297,10 +297,9 @@ class Priorities(NetworksTest):
         self.fail_over_and_back(transport="udp")
 
     @long_only
-    def test_with_a_node_of_release_94bb336(self):
+    def test_with_a_node_of_the_last_release(self):
         self.ranked = (1, 2)
-        self.TOTEM += "\ntoken_coefficient: 125"  # which switches fast exclusion off in that release only
-        self.fail_over_and_back(transport="udpu", secauth=True, programs={3: harness.released("94bb336")})
+        self.fail_over_and_back(transport="udpu", secauth=True, programs={3: harness.released()})
 
 
 class Reload(NetworksTest):

@@ -45,6 +45,12 @@ echo interest-noawait pve-api-updates >triggers
 printf '#!/bin/sh\necho "$@" $(systemctl is-active cfsd) >>/run/triggered\n' >postinst; chmod +x postinst
 dpkg-deb -b /tmp/manager; dpkg -i /tmp/manager.deb
 """
+# It has only the maintainer scripts of that release.
+PACKAGE_0_1_0 = r"""
+mkdir -p /tmp/old/DEBIAN; cd /tmp/old/DEBIAN; cp /root/preinst /root/postrm .
+printf '%s: %s\n' Package quorate Version 0.1.0 Architecture all Maintainer root Description stand-in >control
+dpkg-deb -b /tmp/old; dpkg -i /tmp/old.deb
+"""
 BROKEN_LINKS = r"""
 grep -roP --include='*.md' '\]\((?!http)\K[^#)]+' /usr/share/doc/quorate | while IFS=: read -r page link; do
     [ -e "${page%/*}/$link" ] || echo "$page:$link"
@@ -57,8 +63,8 @@ ls -d /var/lib/corosync/ringid_* /var/log/corosync
 
 
 def released_package():
-    """The package of release 94bb336, which is built at the first call."""
-    return subprocess.check_output([harness.BUILD_RELEASED, "--package", "94bb336"], text=True).strip()
+    """The package of the last release, which is built at the first call."""
+    return subprocess.check_output([harness.BUILD_RELEASED, "--package", harness.LAST_RELEASE], text=True).strip()
 
 
 @harness.long_only
@@ -74,6 +80,18 @@ class OneMachine(booted_machines.BootedTest):
         lab.install()
         self.assertIn("## Limits", lab.shell(1, "cd /usr/share/doc/quorate; cat README.md"))
         self.assertEqual(lab.shell(1, BROKEN_LINKS).split(), [])
+
+    def test_what_0_1_0_has_left_is_replaced_or_purged_without_harm(self):
+        lab = self.booted(3)
+        for node in 2, 3:
+            for script in "preinst", "postrm":
+                shutil.copy("%s/tests/data/package_0.1.0/%s" % (harness.SOURCE, script), lab.booted[node].path("/root"))
+            lab.shell(node, PACKAGE_0_1_0)
+        lab.install("quorate", [1, 2])
+        self.assertEqual(*(lab.shell(node, "dpkg-divert --list | sort") for node in (1, 2)))
+        lab.install("quorate-totemd", [3])
+        lab.shell(3, "dpkg --purge quorate")
+        self.assertEqual(lab.shell(3, "dpkg-divert --list quorate; systemctl is-enabled corosync"), "enabled\n")
 
     def test_install_create_purge(self):
         lab = self.booted(1)
@@ -391,7 +409,7 @@ class Cluster(move_cluster.MoveTest):
         lab.wait_members([3], 90)
 
     @unittest.skipUnless(booted_machines.suite() == "bookworm", "that release has no package for this Debian")
-    def test_upgrade_of_release_94bb336(self):
+    def test_upgrade_of_the_last_release(self):
         lab = self.lab = self.booted(3)
         for node in lab.nodes():
             shutil.copy(released_package(), lab.booted[node].path("/root/old.deb"))
@@ -415,9 +433,6 @@ class Cluster(move_cluster.MoveTest):
 
         lab.apt(3, "install", "--allow-downgrades", "/root/old.deb")
         lab.wait_writable(lab.nodes())
-        lab.install("quorate-totemd", [3])
-        lab.shell(3, "dpkg --purge quorate")
-        self.assertEqual(lab.shell(3, "dpkg-divert --list quorate; systemctl is-enabled corosync"), "enabled\n")
 
 
 if __name__ == "__main__":

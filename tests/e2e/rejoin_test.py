@@ -218,30 +218,27 @@ class Rejoin(harness.LabTest):
         self.assertEqual([self.file(1), self.file(3)], [self.conf(2), self.conf(5)])
 
     @harness.long_only
-    def test_the_file_travels_from_and_to_release_94bb336(self):
+    def test_the_file_travels_from_and_to_the_last_release(self):
         for old in ((1, 2, 4), (3,)):
             with self.subTest(old=old):
-                self.begin(programs=dict.fromkeys(old, harness.released("94bb336")))
+                self.begin(programs=dict.fromkeys(old, harness.released()))
                 self.joins(self.add_node_4(2), [1, 2, 3, 4])
 
     @harness.long_only
     def test_peers_that_do_not_know_the_frames(self):
         """They log nothing about them. An outdated node exits as it always did, and names the command."""
-        for daemons, secauth in (([OURS, PEERS, OURS], False), ([OURS] * 3, True)):
-            with self.subTest(secauth=secauth):
-                self.lab = self.cluster(daemons, secauth=secauth)
-                self.lab.programs = dict.fromkeys((1, 2), harness.released("0641bc7"))
-                for node in (1, 2, 3):
-                    self.lab.write(node, CONF, self.conf(2))
-                self.lab.start()
-                self.lab.wait_members([1, 2, 3], 15)
-                self.lab.stop(3)
-                self.lab.write(3, CONF, self.conf(1))
-                self.lab.start(3)
-                self.lab.wait_log(3, "To copy it from a NODE that has the higher version, run: scp root@NODE:")
-                wait_for("the exit of node 3", lambda: self.lab.pid(3) is None, 15)
-                for node in (1, 2):
-                    self.assertNotRegex(self.lab.log(node), r"(?i)frames from|malformed|invalid|ignoring|wrong")
+        self.lab = self.cluster([PEERS, PEERS, OURS])
+        for node in (1, 2, 3):
+            self.lab.write(node, CONF, self.conf(2))
+        self.lab.start()
+        self.lab.wait_members([1, 2, 3], 15)
+        self.lab.stop(3)
+        self.lab.write(3, CONF, self.conf(1))
+        self.lab.start(3)
+        self.lab.wait_log(3, "To copy it from a NODE that has the higher version, run: scp root@NODE:")
+        wait_for("the exit of node 3", lambda: self.lab.pid(3) is None, 15)
+        for node in (1, 2):
+            self.assertNotRegex(self.lab.log(node), r"(?i)frames from|malformed|invalid|ignoring|wrong")
 
 
 class WithFiles(files.FilesTest):

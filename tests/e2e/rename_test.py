@@ -158,7 +158,7 @@ class Rename(Renaming):
 class BesideTheLastRelease(Renaming):
     def prepare_programs(self):
         for program in "totemd", "cfsd", "pvecm":
-            self.lab.shell(1, "ln -sf %s/%s %s" % (harness.released("90a3821"), program, TOOLS))
+            self.lab.shell(1, "ln -sf %s/%s %s" % (harness.released(), program, TOOLS))
 
     def wait_healthy(self, nodes=None):
         for node in self.nodes:
@@ -168,7 +168,7 @@ class BesideTheLastRelease(Renaming):
     @long_only
     def test_a_member_runs_the_release(self):
         self.build(3, files=FILES | MORE_FILES)
-        self.assertIn("0.11.0", self.lab.shell(1, "/proc/$(</run/cfsd.pid)/exe --version"))
+        self.assertIn("0.12.0", self.lab.shell(1, "/proc/$(</run/cfsd.pid)/exe --version"))
         self.rename(NEW)
         self.finish(NEW)
 

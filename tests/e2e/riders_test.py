@@ -17,10 +17,9 @@ class Riders(files.FilesTest):
     def stat(self, node, name):
         return int(self.lab.tool(node, "corosync-cmapctl", "-m", "stats", "-g", "stats.srp." + name).split()[-1])
 
-    def share_that_came_alone(self, programs):
+    def share_that_came_alone(self):
         """Of the messages that node 2 receives while node 1 writes."""
         self.lab = self.cluster([harness.OURS] * NODES, token=3000)
-        self.lab.programs = programs
         self.lab.start()
         self.lab.wait_members(self.lab.nodes(), 30)
         for node in self.lab.nodes():
@@ -37,11 +36,7 @@ class Riders(files.FilesTest):
 
     # On a busy machine the answers come far apart, and more of them are alone on their rotation.
     def test_answers_ride(self):
-        self.assertLess(self.share_that_came_alone({}), 0.8)
-
-    @harness.long_only  # it builds the release first
-    def test_none_rides_beside_release_94bb336(self):
-        self.assertGreaterEqual(self.share_that_came_alone({5: harness.released("94bb336")}), 1)
+        self.assertLess(self.share_that_came_alone(), 0.8)
 
 
 if __name__ == "__main__":

@@ -39,9 +39,9 @@ class Rollback(harness.LabTest):
             cluster.close()
 
     @harness.long_only
-    def test_beside_an_earlier_release(self):
+    def test_beside_the_last_release(self):
         cluster = self.cluster([OURS] * 3, secauth=True)
-        cluster.programs[1] = harness.released("90a3821")
+        cluster.programs[1] = harness.released()
         self.roll_back(cluster)
 
 

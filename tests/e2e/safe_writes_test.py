@@ -104,7 +104,7 @@ class Stories(BusyTest):
     def test_beside_the_last_release_the_status_says_that_backlogs_count(self):
         self.begin(3)
         self.stop(3)
-        self.lab.programs[3] = harness.released("7c5cba9")
+        self.lab.programs[3] = harness.released()
         self.start(3)
         self.wait_regular(ALL)
         self.assertIn("a power cut can take acknowledged writes", self.pvecm(1, "status"))
@@ -231,7 +231,7 @@ class BesideTheLastRelease(ThreeNodes):
     def setUp(self):
         self.begin(3)
         self.shut_down(3)
-        self.lab.programs[3] = harness.released("7c5cba9")
+        self.lab.programs[3] = harness.released()
         self.boot(3)
         self.wait_regular(ALL)
 

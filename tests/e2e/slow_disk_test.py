@@ -198,15 +198,6 @@ class Settings(slow_disk_lab.SlowDiskTest):
         self.boot(1)
         self.assertEqual(len(self.listing(1, "work")), 100)
 
-    @harness.long_only
-    def test_beside_an_older_release(self):
-        self.begin(2)
-        self.stop(2)
-        self.lab.programs[2] = harness.released("5a0012a")
-        self.start(2)
-        self.wait_regular([1, 2])
-        self.assert_writes_wait()
-
 
 @harness.long_only
 class Watchdog(slow_disk_lab.SlowDiskTest):

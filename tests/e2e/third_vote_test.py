@@ -448,7 +448,7 @@ class PausedFile(DeviceTest):
 
     def start_released(self, node):
         for program in "totemd", "cfsd":
-            path = os.path.join(harness.released("9979f30b"), program)
+            path = os.path.join(harness.released(), program)
             self.lab.lab("start", str(node), "released_" + program, path, "-f")
 
     def test_corosync_and_the_last_release_count_the_same_votes(self):

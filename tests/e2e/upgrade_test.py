@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""A cluster of a release is upgraded one node at a time, and keeps its quorum and its files."""
+"""A cluster of the last release is upgraded one node at a time, and keeps its quorum and its files."""
 
 import json
 import os
-import re
 import unittest
 
 import files
@@ -70,50 +69,9 @@ class UpgradeTest(files.FilesTest):
 
 
 @harness.long_only  # it builds the release first
-class RollingUpgrade(UpgradeTest):
-    """From release 0641bc7."""
-
-    def replace_cfsd(self, node):
-        """Old and new replicas may be read-only together. No node loses or invents a file."""
-        self.stop(node)
-        self.start_cfsd(node, harness.BIN)
-        self.wait_status([node], members=list(NODES))
-        for writer in NODES:
-            try:
-                self.keep(writer)
-            except AssertionError as error:
-                self.assertRegex(str(error), "Permission denied|timed out|I/O error")
-
-    def upgrade_cfsd(self):
-        for node in NODES:
-            self.replace_cfsd(node)
-        self.wait_status(NODES, 30, writable=True, synced=list(NODES))
-        self.keep(1)
-        for reader in NODES:
-            self.assertEqual({name: self.read(reader, name) for name in self.kept}, self.kept)
-        self.assert_nothing_saved()
-        self.stop(2)
-        self.assertIn("made by a later version", self.lab.run(
-            2, os.path.join(harness.released("0641bc7"), "cfsd"), "-f", check=False))
-
-    def test_over_udpu(self):
-        released = harness.released("0641bc7")
-        self.old_cluster(released, transport="udpu")
-        for node in NODES:
-            self.replace(node, harness.BIN, released)
-        for node in NODES:
-            self.lab.wait_log(node, re.compile(r"Path to node \d on network 0 is up"))
-        # The way back. Closing the cluster fails the test if any node has logged a malformed frame.
-        self.replace(2, released, released)
-        self.upgrade_cfsd()
-
-
-@harness.long_only  # it builds the release first
 class RollingUpgradeOfBothDaemons(UpgradeTest):
-    """From release 94bb336, whose replicas write together with the current ones."""
-
-    def upgrade(self, order, release="94bb336", **options):
-        released = harness.released(release)
+    def upgrade(self, order, **options):
+        released = harness.released()
         self.old_cluster(released, sorted(order), **options)
         for node in order:
             self.replace(node, harness.BIN, harness.BIN)
@@ -123,11 +81,8 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
     def test_from_the_last_node_over_udp(self):
         self.upgrade((3, 2, 1), transport="udp")
 
-    def test_from_78ee305(self):
-        self.upgrade((2, 1, 3), "78ee305", transport="knet")
-
-    def test_from_09b9eb4_under_writes_while_the_first_link_dies(self):
-        released = harness.released("09b9eb4")
+    def test_under_writes_while_the_first_link_dies(self):
+        released = harness.released()
         self.old_cluster(released, transport="knet", networks=2, token=None)
         for node in NODES:
             writers = self.start_writers(node)
@@ -138,19 +93,8 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
         self.assert_nothing_saved()
         self.replace(2, released, released)
 
-    def test_from_5a0012a_under_writes(self):
-        released = harness.released("5a0012a")
-        self.old_cluster(released, transport="knet", networks=2, token=None, quorum="files_follow_quorum: yes")
-        for node in NODES:
-            writers = self.start_writers(node)
-            self.replace(node, harness.BIN, harness.BIN)
-            self.finish_writers(writers)
-        self.assert_nothing_saved()
-        self.replace(2, released, released)
-
-    def test_from_905b27dc_one_daemon_at_a_time(self):
-        """Only the current totemd takes announcements, and only the current cfsd makes them."""
-        released = harness.released("905b27dc")
+    def test_one_daemon_at_a_time(self):
+        released = harness.released()
         self.old_cluster(released, transport="knet", networks=2, token=None, quorum="files_follow_quorum: yes")
         for node, totemd, cfsd in (1, released, harness.BIN), (2, harness.BIN, released), (3, harness.BIN, harness.BIN):
             writers = self.start_writers(node)
@@ -196,24 +140,20 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
             for reader in NODES:
                 self.assertEqual(self.lab.run(reader, "python3", "-c", READER, directory), written)
 
-    def test_from_09b9eb4_with_files_follow_quorum(self):
-        """That release ignores the option."""
-        self.upgrade((3, 1, 2), "09b9eb4", transport="knet", quorum="files_follow_quorum: yes")
+    def test_with_files_follow_quorum(self):
+        self.upgrade((3, 1, 2), transport="knet", quorum="files_follow_quorum: yes")
 
     def test_with_two_node(self):
-        """Node 2 comes first: of the old replicas, only the tie-break node writes alone."""
         self.upgrade((2, 1), quorum="two_node: 1")
 
 
 @harness.long_only  # it builds the release first
 class LoadedUpgradeTest(slow_disk_lab.SlowDiskTest):
-    """From RELEASE and back. The programs of all nodes go on writing, also of the one that restarts."""
-
-    RELEASE, TOTEM = None, ""
+    """From the last release and back. The programs of all nodes go on writing, also of the one that restarts."""
 
     def cluster(self, daemons, **options):
-        lab = super().cluster(daemons, totem=self.TOTEM, **options)
-        lab.programs = dict.fromkeys(lab.nodes(), harness.released(self.RELEASE))
+        lab = super().cluster(daemons, totem=VERSIONED, **options)
+        lab.programs = dict.fromkeys(lab.nodes(), harness.released())
         return lab
 
     def restart_with(self, node, programs):
@@ -239,7 +179,7 @@ class LoadedUpgradeTest(slow_disk_lab.SlowDiskTest):
         nodes, self.away = self.lab.nodes(), []
         self.syncs_take(sync_ms, *nodes)
         self.run_load("statistics")
-        for programs in harness.BIN, harness.released(self.RELEASE):
+        for programs in harness.BIN, harness.released():
             for node in nodes:
                 self.restart_with(node, programs)
         for node in nodes:
@@ -249,64 +189,20 @@ class LoadedUpgradeTest(slow_disk_lab.SlowDiskTest):
 
 
 class UnderProxmoxLoad(LoadedUpgradeTest):
-    RELEASE = "a1b94d6"
-
     def test_three_nodes(self):
         self.begin(3)
         self.there_and_back()
 
 
-class UnderProxmoxLoadFrom905b27dc(UnderProxmoxLoad):
-    RELEASE = "905b27dc"
-
-
-class UnderProxmoxLoadFrom98900dc7(UnderProxmoxLoad):
-    RELEASE = "98900dc7"
-
-
-class UnderProxmoxLoadFrom07e6ad37(UnderProxmoxLoad):
-    RELEASE = "07e6ad37"
-
-
-class UnderProxmoxLoadFrom9979f30b(UnderProxmoxLoad):
-    RELEASE, TOTEM = "9979f30b", VERSIONED
-
-
-class UnderProxmoxLoadFrom90a3821c(UnderProxmoxLoad):
-    RELEASE, TOTEM = "90a3821c", VERSIONED
-
-
-class UnderProxmoxLoadFrom7c5cba97(UnderProxmoxLoad):
-    RELEASE, TOTEM = "7c5cba97", VERSIONED
-
-
 class WithBacklogs(LoadedUpgradeTest):
-    """From the first release with a backlog. All later ones have the same format."""
-
-    RELEASE = "a1b94d6"
-
     def test_four_nodes(self):
         """Each cfsd starts from the backlog that the other release has left."""
         self.begin(4, FROM_MEMORY)
         self.there_and_back(FOR_EVER)
 
 
-class WithBacklogsFrom9979f30b(WithBacklogs):
-    RELEASE, TOTEM = "9979f30b", VERSIONED
-
-
-class WithBacklogsFrom90a3821c(WithBacklogs):
-    RELEASE, TOTEM = "90a3821c", VERSIONED
-
-
-class WithBacklogsFrom7c5cba97(WithBacklogs):
-    RELEASE, TOTEM = "7c5cba97", VERSIONED
-
-
-class WithWaitingWritesFrom7c5cba97(LoadedUpgradeTest):
-    """With the default files_disk_wait, a backlog counts as a disk only while a member runs that release."""
-
-    RELEASE, TOTEM = "7c5cba97", VERSIONED
+class WithWaitingWrites(LoadedUpgradeTest):
+    """With the default files_disk_wait, a backlog counts as a disk only while a member runs 0.12.0."""
 
     def all_current(self, nodes):
         return all(self.lab.programs[node] == harness.BIN for node in nodes)
@@ -339,9 +235,7 @@ class WithWaitingWritesFrom7c5cba97(LoadedUpgradeTest):
         self.there_and_back(FOR_EVER)
 
 
-class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
-    RELEASE, TOTEM = "7aa95a39", VERSIONED
-
+class TwoNodesAndADevice(LoadedUpgradeTest, proxmox_lab.DeviceTest):
     def shut_down(self, node):
         """systemd first stops the units that require the ring daemon."""
         self.lab.run(node, "pkill", "-x", "corosync-qdevic")
@@ -357,18 +251,6 @@ class TwoNodesAndADeviceFrom7aa95a39(LoadedUpgradeTest, proxmox_lab.DeviceTest):
     def test_each_node_writes_alone_in_the_turn_of_the_other(self):
         self.begin_with_device()
         self.there_and_back()
-
-
-class TwoNodesAndADeviceFrom9979f30b(TwoNodesAndADeviceFrom7aa95a39):
-    RELEASE = "9979f30b"
-
-
-class TwoNodesAndADeviceFrom90a3821c(TwoNodesAndADeviceFrom7aa95a39):
-    RELEASE = "90a3821c"
-
-
-class TwoNodesAndADeviceFrom7c5cba97(TwoNodesAndADeviceFrom7aa95a39):
-    RELEASE = "7c5cba97"
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ import time
 ETH_P_ALL, PACKET_OUTGOING, SOL_PACKET, PACKET_STATISTICS, SO_RCVBUFFORCE = 3, 4, 263, 6, 33
 ORF, MULTICAST, MERGE, JOIN, COMMIT, HOLD_CANCEL = range(6)
 FIRST_LINK_FRAME = 64
-# totemd ends a join or merge_detect with this, a hash of 4 bytes and 4 bytes of flags, which release 94bb336 lacks.
+# totemd ends a join or merge_detect with this, a hash of 4 bytes and 4 bytes of flags.
 # corosync checks only their minimum size.
 MARK = b"QL\x01\0"
 RIDERS = b"QR\x01\0"  # behind a token, in a ring without a corosync

@@ -19,7 +19,6 @@ from oracle_lab import DEADLINE, Lab  # noqa: E402
 from oracle_scenes import SCENES, START  # noqa: E402
 
 CHOSEN = os.environ.get("SCENES", "").split() or list(SCENES)
-RELEASE_0_8 = "07e6ad37"
 # pmxcfs does not say when it has caught up, and caches some answers for 3 s.
 QUIET_SECONDS = 4
 
@@ -112,7 +111,7 @@ class Scenes(unittest.TestCase):
                     self.assertEqual((RECORDINGS / (name + ".txt")).read_text("utf-8"), text)
         self.each_scene(check)
 
-    def assert_files_stay_equal_beside_0_8_0(self, scene):
+    def assert_files_stay_equal_beside_the_last_release(self, scene):
         def equal_files(lab, step):
             lab.act(step)
             for node in step.ring:  # cfsd writes this file by itself
@@ -120,7 +119,7 @@ class Scenes(unittest.TestCase):
             first, *others = lab.files(step.ring)
             for other in others:
                 self.assertEqual(first, other)
-        old = harness.released(RELEASE_0_8)
+        old = harness.released()
         for node in 1, 2:  # the first makes most calls, and the second suffers the faults
             with self.subTest(old=node):
                 play(scene, equal_files, programs={node: old})
@@ -128,8 +127,8 @@ class Scenes(unittest.TestCase):
 
 for chosen in CHOSEN:
     def case(self, scene=chosen):
-        self.assert_files_stay_equal_beside_0_8_0(scene)
-    setattr(Scenes, "test_files_stay_equal_beside_0_8_0_in_" + chosen.replace("-", "_"), harness.long_only(case))
+        self.assert_files_stay_equal_beside_the_last_release(scene)
+    setattr(Scenes, "test_files_stay_equal_beside_the_release_in_" + chosen.replace("-", "_"), harness.long_only(case))
 
 
 if __name__ == "__main__":

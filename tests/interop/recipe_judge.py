@@ -8,8 +8,8 @@ from pathlib import Path
 
 RECORDINGS = Path(__file__).resolve().parents[1] / "data" / "recipes"
 # The stacks. "mixed2" is this code with node 2 on the release.
-THIS, RELEASE, EARLIER, PEER, MIXED = "this", "release", "earlier", "peer", "mixed"
-RECORDED = RELEASE, EARLIER, PEER
+THIS, RELEASE, PEER, MIXED = "this", "release", "peer", "mixed"
+RECORDED = RELEASE, PEER
 # Proxmox's HA resets a node that cannot write for 60 s.
 LONGEST_GAP = 45
 

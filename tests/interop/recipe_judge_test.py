@@ -8,8 +8,7 @@ from pathlib import Path
 from unittest import mock
 
 from recipes import TABLES
-from recipe_judge import (EARLIER, PEER, RECORDED, RELEASE, THIS, Outcome, judge, longest_gap, record, recordings,
-                          sides_of)
+from recipe_judge import PEER, RECORDED, RELEASE, THIS, Outcome, judge, longest_gap, record, recordings, sides_of
 from recipe_steps import THREE, Row
 
 WHOLE = Outcome(("123",), True, "", "")
@@ -20,8 +19,8 @@ DEAD = Outcome((), True, "", "123")
 SPLIT = Outcome(("1", "23"), True, "", "")
 
 
-def passes(outcome, release, peer, stack=THIS, earlier=(SPLIT,), **marks):
-    return judge(Row("row", THREE, [], **marks), stack, outcome, {RELEASE: release, EARLIER: earlier, PEER: peer})[0]
+def passes(outcome, release, peer, stack=THIS, **marks):
+    return judge(Row("row", THREE, [], **marks), stack, outcome, {RELEASE: release, PEER: peer})[0]
 
 
 class Judge(unittest.TestCase):
@@ -30,7 +29,6 @@ class Judge(unittest.TestCase):
             self.assertTrue(passes(better, [worse], [better]))
             self.assertFalse(passes(worse, [better], [worse]))
             self.assertFalse(passes(worse, [worse], [better]))
-            self.assertFalse(passes(worse, [worse], [worse], earlier=[better]))
 
     def test_a_row_that_heals_needs_every_fact_and_every_node(self):
         self.assertTrue(passes(ALONE, [WHOLE], [WHOLE]))
@@ -38,15 +36,13 @@ class Judge(unittest.TestCase):
             self.assertEqual(passes(outcome, [SPLIT], [SPLIT], heals=True), outcome == WHOLE)
 
     def test_a_mixed_cluster_is_held_against_the_release_alone(self):
-        self.assertTrue(passes(SPLIT, [SPLIT], [WHOLE], "mixed1", earlier=[WHOLE], heals=True))
+        self.assertTrue(passes(SPLIT, [SPLIT], [WHOLE], "mixed1", heals=True))
         self.assertFalse(passes(LOST, [WHOLE], [LOST], "mixed1", known_fault=True))
 
     def test_no_mark_excuses_a_step_back_or_a_missing_recording(self):
         for mark in {"known_fault": True}, {"differs": "two-histories"}:
             self.assertTrue(passes(LOST, [LOST], [WHOLE], **mark))
             self.assertFalse(passes(SPLIT, [LOST], [WHOLE], **mark))
-            self.assertFalse(passes(LOST, [LOST], [WHOLE], earlier=[WHOLE], **mark))
-            self.assertFalse(passes(WHOLE, [WHOLE], [WHOLE], earlier=[], **mark))
             self.assertFalse(passes(WHOLE, [], [WHOLE], **mark))
             self.assertFalse(passes(WHOLE, [WHOLE], [], **mark))
 

@@ -12,9 +12,8 @@ import changes
 import harness
 import sides_lab
 from machines import CONF, KEY, SHARED_CONF, Machines
-from recipe_judge import EARLIER, LONGEST_GAP, MIXED, PEER, RELEASE, Outcome, digits, longest_gap, sides_of
+from recipe_judge import LONGEST_GAP, MIXED, PEER, RELEASE, Outcome, digits, longest_gap, sides_of
 
-COMMITS = {RELEASE: "7c5cba97", EARLIER: "90a3821c"}
 HERE = Path(__file__).resolve().parent
 QNETD = "qnetd"  # stands for the last machine, in a layout with a device
 TOOLS = "corosync-quorumtool", "corosync-cfgtool", "corosync-cmapctl"
@@ -48,7 +47,7 @@ CERTIFICATES = {}  # archives by folder. All labs share them, since keys take lo
 
 @functools.cache
 def programs_of(stack):
-    return Path(harness.released(COMMITS[stack]) if stack in COMMITS else harness.BIN)
+    return Path(harness.released() if stack == RELEASE else harness.BIN)
 
 
 def real_pmxcfs():
@@ -111,7 +110,7 @@ class Lab(Machines):
         if files == "pmxcfs":
             links["pmxcfs"] = real_pmxcfs()
         script += "".join("ln -sf '%s' %s\n" % (target, name) for name, target in links.items())
-        order = "cfsd-first" if files == "cfsd" and self.stack != EARLIER else ""
+        order = "cfsd-first" if files == "cfsd" else ""
         self.shell(node, script + "echo %s %s %s >/run/stack" % (ring, files or "", order))
 
     def install_certificates(self, machine):

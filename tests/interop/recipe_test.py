@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""No recipe ends worse than on the last two releases, or on corosync with pmxcfs.
+"""No recipe ends worse than on the last release, or on corosync with pmxcfs.
 
 Each row has a case on this code, and one for each node that it also plays on the release. QUORATE_FULL=1 plays all.
 """

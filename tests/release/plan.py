@@ -33,8 +33,7 @@ TIMES_THE_SEEDS = 10
 SHARDS = 4  # of the lint, and of a search under sanitizers
 
 # The names of the preparations.
-TESTS, SANITIZED, PLANTED, PACKAGE, BASELINE = (
-    f"prepare/{name}" for name in ("tests", "sanitized", "planted", "package", "baseline"))
+TESTS, SANITIZED, PLANTED, PACKAGE = (f"prepare/{name}" for name in ("tests", "sanitized", "planted", "package"))
 
 
 @dataclass
@@ -82,7 +81,6 @@ def preparations() -> list[Unit]:
         Unit(SANITIZED, stage("release-sanitizer-build"), ALL_PROCESSORS),
         Unit(PLANTED, ["tests/mutants/run", "-n"], ALL_PROCESSORS),
         Unit(PACKAGE, ["env", "DPKG_DEB_COMPRESSOR_TYPE=none", "packaging/build-deb", "--from", "build"]),
-        Unit(BASELINE, ["tests/support/build-released", "--optimised", "a1b94d6"], ALL_PROCESSORS),
         *(Unit(f"prepare/{suite}", ["packaging/build-deb", "--suite", suite], ALL_PROCESSORS) for suite in SUITES),
         *(Unit(name, ["env", "CMAKE_BUILD_PARALLEL_LEVEL=1", "tests/support/build-released", "--for-tests", commit])
           for name, commit in releases().items()),
@@ -146,7 +144,6 @@ def long_labs(tests: list[Test], short: list[Case], full: list[Case]) -> Iterato
     for (file, name), cases in groups.items():
         short_name = Path(file).name.removesuffix("_test.py")
         needs = older if any(case.starts_a_release for case in cases) else []
-        needs = needs[-1:] if short_name == "recipe" else needs  # a mixed row has a node of the last release
         places = {"daemons": (FULL, needs)}
         if short_name in PACKAGE_TESTS:
             places = {f"packages/{suite}": (
@@ -235,8 +232,7 @@ def part_packages() -> Iterator[Unit]:
 def part_vms() -> Iterator[Unit]:
     names = output(sys.executable, "-B", "tests/vms/kernels_test.py", "--list").split()
     for group in (name for name in names if "." not in name):
-        needs = [PACKAGE, BASELINE] if group == "Overload" else [PACKAGE]
-        yield Unit(f"vms/{group}", ["tests/vms/run"], ALONE, needs, {"QUORATE_PACKAGES": str(ROOT / "build")},
+        yield Unit(f"vms/{group}", ["tests/vms/run"], ALONE, [PACKAGE], {"QUORATE_PACKAGES": str(ROOT / "build")},
                    [name for name in names if name.startswith(group + ".")])
 
 

@@ -435,11 +435,11 @@ class Overload(Cluster):
 
     @on_guests
     def test_cfsd_is_not_swapped(self):
-        """Release 0.5.0 shows that the overload reaches an unprotected cfsd. Times are only printed."""
-        overload.install_release(self.guests[0], "a1b94d6")
-        old = self.measure("0.5.0")
-        overload.remove_release(self.guests[0])
-        new = self.measure("this build")
+        """The first run shows that the overload reaches an unprotected cfsd. Times are only printed."""
+        overload.lift_protection(self.guests[0])
+        old = self.measure("unprotected")
+        overload.restore_protection(self.guests[0])
+        new = self.measure("protected")
         self.assertGreater(old["major faults"], 10)  # its pages may all be back by now
         self.assertEqual(new["swapped KiB"], 0)
         self.assertLess(new["major faults"], old["major faults"] / 10)

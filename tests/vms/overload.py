@@ -1,16 +1,19 @@
 """Exhausts one guest's memory and processor, as Proxmox's virtual machines can, and times writes on another."""
 
-import base64
 import contextlib
 import statistics
-import subprocess
-from pathlib import Path
 
-from guests import work
-
-TREE = Path(__file__).resolve().parents[2]
 READS_PER_SECOND = 5  # a hard disk, slowed as much as emulation slows the processor
-UNIT = "/run/systemd/system/cfsd.service"
+DROP_IN = "/run/systemd/system/cfsd.service.d/unprotected.conf"
+UNPROTECTED = """[Service]
+Slice=system.slice
+CPUWeight=100
+IOWeight=100
+MemoryLow=0
+MemorySwapMax=infinity
+LimitMEMLOCK=0
+CapabilityBoundingSet=~CAP_IPC_LOCK CAP_SYS_RESOURCE
+"""
 
 # Four processes spin. Sixteen sweep over 120 MiB more than the machine has available.
 GUESTS = """
@@ -44,21 +47,14 @@ USAGE = """cd /proc/$(systemctl show --value -p MainPID cfsd)
     awk '{print $12}' stat"""
 
 
-def install_release(guest, commit):
-    """Its cfsd and unit replace the package's until remove_release()."""
-    folder = subprocess.check_output([TREE / "tests/support/build-released", "--optimised", commit], text=True).strip()
-    subprocess.run(["strip", "-o", work("cfsd"), Path(folder, "cfsd")], check=True)
-    program = base64.b64encode(work("cfsd").read_bytes()).decode()
-    guest.run("base64 -d | install /dev/stdin /root/cfsd; sync", program)
-    template = subprocess.check_output(["git", "-C", TREE, "show", commit + ":packaging/systemd/cfsd.service.in"])
-    unit = template.decode().replace("@CMAKE_INSTALL_FULL_SBINDIR@", "/root")
-    unit = unit.replace("@CMAKE_INSTALL_FULL_LIBEXECDIR@", "/usr/libexec")
-    guest.run(f"cat >{UNIT}; systemctl daemon-reload; systemctl restart cfsd", unit)
+def lift_protection(guest):
+    """Until restore_protection(), cfsd competes with the guests like any other service."""
+    guest.run(f"install -D -m 644 /dev/stdin {DROP_IN}; systemctl daemon-reload; systemctl restart cfsd", UNPROTECTED)
 
 
-def remove_release(guest):
+def restore_protection(guest):
     """As an upgrade does it: systemd reads the new unit while the old cfsd runs."""
-    guest.run(f"rm {UNIT}; systemctl daemon-reload; systemctl restart cfsd")
+    guest.run(f"rm {DROP_IN}; systemctl daemon-reload; systemctl restart cfsd")
 
 
 def limit_reads(guest, per_second):

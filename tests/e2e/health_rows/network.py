@@ -2,7 +2,6 @@
 
 import re
 import shlex
-import threading
 import time
 
 import harness
@@ -10,7 +9,7 @@ import timeline
 from health_lab import is_kind, ongoing
 from health_rows.steps import delay_network_1, heal, isolate, repeat
 from health_rows.table import row
-from machines import CONF, KEY, TOOLS
+from machines import CONF, KEY
 
 # A TCP stream to node3, with a congestion control that fills the queue of the switch.
 SINK = """
@@ -259,30 +258,6 @@ def a_network_is_not_configured(t):
         t.systemctl(3, "restart", "totemd")
     load("cp %s /run/conf; sed -i /ring1_addr/d %s" % (CONF, CONF))
     return lambda: load("cp /run/conf " + CONF)
-
-
-@row({1: "flapping"}, remedy=False, daemons=("totemd",))
-def a_node_comes_and_goes(t):
-    """Only up to 0.3.0 does such a node stay out by itself, while a peer of that age reports a quorum without it. It
-    waits for longer each time, until there is time to compare the views."""
-    def restart_with(programs):
-        for node in 2, 3:
-            t.lab.run(node, "ln", "-sf", programs + "/totemd", TOOLS)
-            t.systemctl(node, "restart", "totemd")
-        t.lab.wait_members(t.nodes, 60)
-    restart_with(harness.released("94bb336"))
-    enough = threading.Event()
-
-    def flap():
-        while not enough.is_set():
-            t.lab.lab("partition", "1,2", "3")
-            time.sleep(1.8)
-            t.lab.lab("heal")
-            harness.wait_for("its return", lambda: len(t.lab.members(3)[2]) == 3 or enough.is_set(), 60)
-    thread = threading.Thread(target=flap)
-    thread.start()
-    t.addCleanup(lambda: [enough.set(), thread.join()])
-    return lambda: [enough.set(), thread.join(), restart_with(harness.BIN)]
 
 
 @row({1: "not_receiving"}, remedy=False, edit="s/secauth: on/secauth: off/")
