@@ -67,7 +67,7 @@ class RejoinAgent final : private reconfig::rejoin::Executor::Host {
     // Whenever members or quorum may have changed.
     void follow_ring() { step({}); }
     // The ring's own comparison of versions is stopping the daemon, because a member that runs
-    // corosync or release 94bb336 has a newer file. Returns whether a restart can still fetch it;
+    // corosync has a newer file. Returns whether a restart can still fetch it;
     // if not, logs how to copy it.
     [[nodiscard]] bool restart_helps(bool may_restart);
     // The daemon is leaving.

@@ -128,7 +128,7 @@ std::optional<Origin> decode_origin(std::string_view text, const std::optional<C
     }
     origin.base = take_line(text, "base", {}) ? take_record(text) : std::nullopt;
     origin.confirmed = take_line(text, "last", {}) ? take_record(text) : std::nullopt;
-    // A later record means that the fork has ended, or that an older release has run since.
+    // A later record means that the fork has ended, or is of a release without forks.
     if (origin.forks.empty() || (record && record->file.version > origin.forks.front().base)) {
         origin = {record, {}, {}, {}, origin.seen, origin.ignored, origin.replaced};
     }

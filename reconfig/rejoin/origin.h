@@ -27,7 +27,7 @@ struct Origin {
     friend bool operator==(const Origin&, const Origin&) = default;
 };
 
-// The text of the file totemd_confirmed, which older releases read too. It is not written during a
+// The text of the file totemd_confirmed. It is not written during a
 // fork, so a crash between two writes cannot make a forced file look confirmed.
 [[nodiscard]] std::string encode(const Confirmed& record);
 // Absent if it is damaged, or of a later format.

@@ -76,8 +76,7 @@ Buffers seeds() {
                             .listed = {NodeId{1}, peer, NodeId{3}},
                             .members = {peer, NodeId{3}}};
     const auto size = static_cast<std::uint32_t>(newer.text.size());
-    const Buffer status =
-        encode({peer, 0, Status{3, true, Listing::kListed, size, 0, {}, standing}});
+    const Buffer status = encode({peer, 0, Status{3, Listing::kListed, size, standing}});
     const Buffer piece = encode({peer, 0, Piece{file.digest, 0, newer.text}});
     const Buffer query =
         encode({peer, 0, Query{digest_of(own.cluster_name), 3, "node2", standing}});
@@ -85,7 +84,6 @@ Buffers seeds() {
     return {joined({record, query, status, piece}),
             joined({record, {}, status, piece}),
             wrap_plain(peer, query),
-            encode({peer, 0, Status{3, true, Listing::kListed, size, file.digest, {peer}}}),
             encode({peer, 0, PieceRequest{file_of(own).digest, 0, "node2"}}),
             data_file("released/totemd_confirmed"),
             data_file("released/totemd_origin")};

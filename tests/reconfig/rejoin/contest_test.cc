@@ -130,8 +130,8 @@ TEST_F(TwoRings, AnEditWithoutANewVersionGivesWay) {
     expect_all_run(file(1));
 }
 
-TEST_F(TwoRings, OneMemberOfTheLastReleaseKeepsThemApart) {
-    on_last_release = 2;
+TEST_F(TwoRings, AnExemptRingKeepsThemApart) {
+    exempt = 3;
     rescue_3();
     others_reboot();
     heal();

@@ -215,27 +215,8 @@ TEST_F(DroppedDevice, WithoutAKeyItGivesUpQuorumAndBothNameTheSurvivorsFile) {
     EXPECT_EQ(problem(1).remedy.from, NodeId{1});
 }
 
-TEST_F(DroppedDevice, ASuccessorOnAnOlderReleaseChangesNothing) {
-    found({1, 2});
-    survivor_loads({file(2, {1, 2})});
-    stale_node_gets_the_vote();
-    lose = [](std::uint32_t from, Message& message) {
-        auto* query = std::get_if<Query>(&message.body);
-        auto* status = std::get_if<Status>(&message.body);
-        auto* standing = query != nullptr ? &query->standing : nullptr;
-        standing = status != nullptr ? &status->standing : standing;
-        if (from == 1 && standing != nullptr && standing->has_value()) {
-            (*standing)->device = DeviceUse::kUnknown;
-        }
-        return false;
-    };
-    heal();
-    EXPECT_EQ(version(2), 1U);
-    EXPECT_FALSE(gives_up_quorum(2));
-}
-
 TEST_F(DroppedDevice, TheWorkingNodeTakesTheFileIfTheRingsThenMerge) {
-    on_last_release = 1;
+    exempt = 1;
     found({1, 2});
     cut_off_node_loads({file(2, {1, 2})});
     heal();
@@ -313,7 +294,7 @@ TEST_F(DroppedDevice, ANodeThatHearsOfItsRemovalWithoutQuorumAcceptsIt) {
 }
 
 TEST_F(DroppedDevice, TheWorkingNodeKeepsItsFileIfBothTogetherWouldLackQuorum) {
-    on_last_release = 1;
+    exempt = 1;
     found({1, 2, 3, 4});
     hosts.erase(3);
     hosts.erase(4);
@@ -354,7 +335,7 @@ TEST_F(DroppedDevice, ANewNodeSidesWithTheWorkingNodeThatAddsIt) {
 }
 
 TEST_F(DroppedDevice, AStoredDecisionEndsWhenAnotherNodeHasJoinedThatSide) {
-    on_last_release = 1;
+    exempt = 1;
     found({1, 2, 3});
     survivor_loads({file(2), file(3, {1, 2})});
     start(2, first);

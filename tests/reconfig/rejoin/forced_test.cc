@@ -54,8 +54,8 @@ TEST_F(Forced, AnEditOfOptionsTravelsAlsoAfterARestartWithoutQuorum) {
     EXPECT_EQ(version(2), 2U);
 }
 
-TEST_F(Forced, AFormerMajorityWaitsAsLongAsItHearsThatRingOfAnOlderRelease) {
-    on_last_release = 3;
+TEST_F(Forced, AFormerMajorityWaitsAsLongAsItHearsThatExemptRing) {
+    exempt = 3;
     cut_3();
     only_3_survives();
     load({3}, file(2, {1, 2, 3, 4}));

@@ -138,8 +138,12 @@ TEST_F(LastResort, ARingWithoutASealIsExempt) {
     EXPECT_EQ(problem(1).kind, Kind::kDiffers);
 }
 
-TEST_F(LastResort, SoIsARingWithAnOlderRelease) {
-    on_last_release = 3;
+TEST_F(LastResort, SoIsARingWithACorosync) {
+    cut = 3;  // a member that tells nothing
+    for (const std::uint32_t id : {1U, 2U, 3U}) {
+        start(id, file(1));
+    }
+    ring({1, 2, 3}, Quorum::kMajority);
     run(2s);
     load({1}, two_votes_for_1());
     run(30s);

@@ -9,9 +9,8 @@ namespace reconfig::rejoin {
 namespace {
 
 std::vector<Message> samples() {
-    const std::vector<NodeId> most(totem::kProcessorsMax, NodeId{9});
     return {{NodeId{3}, 77, Query{1, 2, std::string(kNameMax, 'n')}},
-            {NodeId{1}, 78, Status{5, true, Listing::kOtherName, 900, 4, most}},
+            {NodeId{1}, 78, Status{5, Listing::kOtherName, 900}},
             {NodeId{3}, 79, PieceRequest{4, 384, "pve3"}},
             {NodeId{1}, 80, Piece{4, 384, std::string(kPieceMax, '\xff')}}};
 }
@@ -25,78 +24,20 @@ std::vector<Message> with_standings() {
     standing.forced = standing.keeper = true;
     standing.forks.assign(kForksMax, {4, 8});
     standing.outvoted = {NodeId{3}};
+    standing.device = DeviceUse::kNeeded;
+    standing.outlasted = {NodeId{3}, NodeId{4}};
+    standing.contest = Contest::kOpen;
     std::vector<Message> messages = samples();
     std::get<Query>(messages[0].body).standing = standing;
     std::get<Status>(messages[1].body).standing = standing;
     return messages;
 }
 
-// Release 94bb336 sends no standing, and takes one for trailing bytes.
-TEST(RejoinMessages, EndBeforeOrAfterAWholeStanding) {
-    for (const std::size_t index : {0U, 1U}) {
-        const auto plain = encode(samples().at(index));
-        const auto bytes = encode(with_standings().at(index));
-        EXPECT_TRUE(std::ranges::equal(std::span(bytes).first(plain.size()), plain));
-        EXPECT_EQ(decode(plain), samples().at(index));
-        for (std::size_t size = plain.size() + 1; size < bytes.size(); ++size) {
-            EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
-        }
-    }
-}
-
-std::vector<Message> with_devices(Contest contest = Contest::kUnknown) {
-    std::vector<Message> messages = with_standings();
-    for (auto* standing : {&std::get<Query>(messages[0].body).standing,
-                           &std::get<Status>(messages[1].body).standing}) {
-        Standing told = standing->value_or(Standing{});
-        told.device = DeviceUse::kNeeded;
-        told.outlasted = {NodeId{3}, NodeId{4}};
-        told.contest = contest;
-        *standing = told;
-    }
-    return messages;
-}
-
-// Release 0.9.0 sends nothing of the device, and takes it for trailing bytes.
-TEST(RejoinMessages, EndBeforeOrAfterAllOfTheDevice) {
-    for (const std::size_t index : {0U, 1U}) {
-        const auto older = encode(with_standings().at(index));
-        const auto bytes = encode(with_devices().at(index));
-        EXPECT_TRUE(std::ranges::equal(std::span(bytes).first(older.size()), older));
-        EXPECT_EQ(decode(older), with_standings().at(index));
-        for (std::size_t size = older.size() + 1; size < bytes.size(); ++size) {
-            EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
-        }
-    }
-}
-
-// Release 0.10.0 takes it for trailing bytes.
-TEST(RejoinMessages, TellOfTheContestAfterAllElse) {
-    for (const DeviceUse device : {DeviceUse::kNone, DeviceUse::kNeeded}) {
-        Message message = with_devices().at(1);
-        auto& sent = std::get<Status>(message.body).standing;
-        Standing told = sent.value_or(Standing{});
-        told.device = device;
-        told.outlasted.resize(told.has_device() ? 2 : 0);
-        sent = told;
-        const auto older = encode(message);
-        told.contest = Contest::kOpen;
-        sent = told;
-        const auto bytes = encode(message);
-        EXPECT_TRUE(std::ranges::equal(std::span(bytes).first(older.size()), older));
-        EXPECT_EQ(decode(bytes), message);
-        EXPECT_EQ(decode(std::span(bytes).first(bytes.size() - 1)), decode(older));
-    }
-}
-
 // Release 0.12.0 takes it for trailing bytes.
 TEST(RejoinMessages, TellOfALostEditAfterTheContest) {
-    Message message = with_devices(Contest::kOpen).at(1);
+    Message message = with_standings().at(1);
     const auto older = encode(message);
-    auto& sent = std::get<Status>(message.body).standing;
-    Standing told = sent.value_or(Standing{});
-    told.lost_edit = 0x0102030405060709;
-    sent = told;
+    std::get<Status>(message.body).standing.lost_edit = 0x0102030405060709;
     const auto bytes = encode(message);
     EXPECT_TRUE(std::ranges::equal(std::span(bytes).first(older.size()), older));
     EXPECT_EQ(decode(bytes), message);
@@ -104,7 +45,7 @@ TEST(RejoinMessages, TellOfALostEditAfterTheContest) {
 }
 
 TEST(RejoinMessages, SurviveEncodingAndTrailingBytes) {
-    for (const Message& message : with_devices(Contest::kOpen)) {
+    for (const Message& message : with_standings()) {
         auto bytes = encode(message);
         EXPECT_EQ(decode(bytes), message);
         bytes.push_back(std::byte{1});
@@ -113,10 +54,12 @@ TEST(RejoinMessages, SurviveEncodingAndTrailingBytes) {
 }
 
 TEST(RejoinMessages, AreRefusedWhenCutShort) {
-    for (const Message& message : samples()) {
-        const auto bytes = encode(message);
-        for (std::size_t size = 0; size < bytes.size(); ++size) {
-            EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
+    for (const auto& messages : {samples(), with_standings()}) {
+        for (const Message& message : messages) {
+            const auto bytes = encode(message);
+            for (std::size_t size = 0; size < bytes.size(); ++size) {
+                EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
+            }
         }
     }
 }

@@ -88,8 +88,8 @@ TEST_F(Rejoin, WithoutCfsdAHigherFileStaysAndIsReported) {
     EXPECT_EQ(problem(3).kind, Kind::kDiffers);
 }
 
-TEST_F(Rejoin, BesideAnOlderReleaseOtherVotesUnderAnOverrideStayOutUntilTheNamedCommand) {
-    on_last_release = 3;
+TEST_F(Rejoin, BesideAnExemptRingOtherVotesUnderAnOverrideStayOutUntilTheNamedCommand) {
+    exempt = 3;
     cut_3(Quorum::kOverride);
     load({3}, file(2, {2, 3}));
     cut = 0;
@@ -295,26 +295,6 @@ TEST_F(Rejoin, AFileWithoutAVersionAsksNobodyAndIsNeverReplaced) {
     EXPECT_EQ(problem(3).kind, Kind::kDiffers);
 }
 
-// Release 94bb336 sends no standing, and makes a starting node with an older file stop.
-TEST_F(Rejoin, TheFileOfAnOlderReleaseIsAwaitedAndTakenFromAMajority) {
-    change_without_3(file(2));
-    lose = [](auto, Message& message) {
-        if (auto* query = std::get_if<Query>(&message.body)) {
-            query->standing.reset();
-        }
-        return false;
-    };
-    ring({1, 2}, Quorum::kNone);
-    start(3, file(1));
-    run(1s);
-    EXPECT_EQ(problem(3).kind, Kind::kNoDonor);
-    EXPECT_FALSE(admits(3, 1));
-    ring({1, 2}, Quorum::kMajority);
-    run(1s);
-    EXPECT_EQ(version(3), 2U);
-    EXPECT_TRUE(merge(1, 3));
-}
-
 TEST_F(Rejoin, OldAnswersAndThoseOfUnlistedHostsAreIgnored) {
     std::optional<Message> answer;
     lose = [&answer](std::uint32_t from, Message& message) {
@@ -377,7 +357,7 @@ TEST_F(Rejoin, FormerVotesHinderNeitherAnEditUnderAnOverrideNorOneWithoutATieBre
 }
 
 TEST_F(Rejoin, OfTwoMajoritiesTheOneWithAConfirmedFileIsKept) {
-    on_last_release = 3;
+    exempt = 3;
     cut_3(Quorum::kOverride);
     rejoin::Setup own = file(2, {1, 2, 3}, "more votes");
     own.nodes.back().votes = 3;

@@ -33,14 +33,11 @@ inline Setup file(std::uint64_t version, const Ids& ids = {1, 2, 3}, const std::
     return setup;
 }
 
-inline void tell_as_last_release(Message& message) {
-    auto* query = std::get_if<Query>(&message.body);
-    auto* status = std::get_if<Status>(&message.body);
-    auto* standing = query != nullptr ? &query->standing : nullptr;
-    standing = status != nullptr ? &status->standing : standing;
-    if (standing != nullptr && standing->has_value()) {
-        (*standing)->contest = Contest::kUnknown;
-        message = decode(encode(message)).value();
+inline void tell_as_exempt(Message& message) {
+    if (auto* query = std::get_if<Query>(&message.body)) {
+        query->standing.contest = Contest::kExempt;
+    } else if (auto* status = std::get_if<Status>(&message.body)) {
+        status->standing.contest = Contest::kExempt;
     }
 }
 
@@ -125,8 +122,8 @@ class Rejoin : public ::testing::Test {
         auto message = decode(encode(outgoing.message)).value();
         if (hosts.contains(to) && hosts[to].core && from != cut && to != cut &&
             !lose(from, message)) {
-            if (from == on_last_release || to == on_last_release) {
-                tell_as_last_release(message);
+            if (from == exempt || to == exempt) {
+                tell_as_exempt(message);
             }
             Effects out;
             const auto link = static_cast<std::uint8_t>(outgoing.to.link);
@@ -181,8 +178,8 @@ class Rejoin : public ::testing::Test {
     std::deque<std::pair<std::uint32_t, Outgoing>> wire;
     std::function<bool(std::uint32_t, Message&)> lose = [](auto, auto&) { return false; };
     std::uint32_t cut = 0;
-    // What this node sends and receives lacks all that release 0.10.0 does not know.
-    std::uint32_t on_last_release = 0;
+    // This node and the others see each other's rings as exempt, as with a corosync among them.
+    std::uint32_t exempt = 0;
     std::uint64_t seeds = 0;
     std::size_t sent = 0;
 };
