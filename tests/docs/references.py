@@ -29,6 +29,7 @@ PROPERTY_ID = re.compile(r"(?<![\w.-])[A-Z][1-9]\d?(?:\.\d)?b?(?!\w|\.\d)")
 # A table row with an id, a name and a sentence.
 DEFINITION = re.compile(rf"^\| ({PROPERTY_ID.pattern}) \| [^|\s][^|]*\| [^|\s]", re.M)
 OUTSIDE_TABLE = re.compile(r"<!-- outside pages -->.*?<!-- end -->", re.S)
+RESERVED_IDS = re.compile(r"^These ids are reserved: .*", re.M)
 OWN_ANCHOR = re.compile(r'<a id="([\w-]+)"></a>')
 FIRST_CELL = re.compile(r"^\|[^|\n]*", re.M)
 
@@ -99,6 +100,8 @@ class Repository:
     def check_doc(self, path: str, text: str) -> Iterator[tuple[int, str]]:
         if path == GLOSSARY:
             text = OUTSIDE_TABLE.sub(lambda table: blank(FIRST_CELL, table.group()), text)
+        if path == PROPERTIES:
+            text = blank(RESERVED_IDS, text)
         if path.startswith(MAN_PAGES):
             text = blank(re.compile(r"\\f[BIRP]"), text)
         for link in LINK.finditer(blank(CODE, blank(FENCED, text))):
