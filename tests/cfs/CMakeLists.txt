@@ -77,7 +77,7 @@ add_dependencies(cfs_fuse_mount_test cfs_fake_mount)
 set_tests_properties(cfs_fuse_mount_test PROPERTIES LABELS lab TIMEOUT 1800)
 # The pve2 service, and what it replicates in memory; the control protocol.
 quorate_test(cfs_api_test
-    request_handler_test.cc status_test.cc control/protocol_test.cc
-    DEPENDS cfs_api cfs_control)
+    request_handler_test.cc status_member_test.cc status_test.cc control/protocol_test.cc
+    DEPENDS cfs_api cfs_control totem_doors votequorum_doors)
 quorate_test(cfs_install_timer_test install_timer_test.cc config_file_test.cc DEPENDS cfs_config)
 quorate_core_tests(cfs_tree_test cfs_replica_test)
