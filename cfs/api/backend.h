@@ -37,6 +37,8 @@ class Backend {
 
     // `entry` has a pid, a priority, a user, a tag and a text.
     virtual void add_log_entry(LogEntry entry) = 0;
+    // The process has asked for Text::kVersion, as Proxmox's services do before each request.
+    virtual void on_refresh(std::uint32_t /*pid*/) {}
     // As ClusterLog::text().
     [[nodiscard]] virtual std::string log_text(std::size_t count, std::string_view user) = 0;
 };

@@ -84,6 +84,7 @@ bool same_secret(std::string_view a, std::string_view b) {
 Reply RequestHandler::answer(const Caller& caller, RequestId id, std::string_view payload) {
     switch (id) {
         case RequestId::kVersion:
+            backend_->on_refresh(caller.pid);
             return text(Backend::Text::kVersion, payload);
         case RequestId::kClusterInfo:
             return text(Backend::Text::kMembers, payload);

@@ -1,6 +1,7 @@
 // The control requests about the history of files. protocol.h describes the messages.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -10,11 +11,16 @@
 
 namespace cfs::control {
 
-// node, path (a file, a directory, or empty for all), offset -> data (a HistoryPage), next
+// node, path (a file, a directory, or empty for all), filter, offset -> data (a HistoryPage), next
+// A page that is not the last may be empty.
 inline constexpr std::string_view kHistoryList = "history-list";
+// node, path, filter.since, offset -> data (a HistoryPage), next
+// For each file that may have changed since then in a way that kHistoryList does not tell, its
+// inexact version. Release 0.12.0 does not know this request.
+inline constexpr std::string_view kHistoryGaps = "history-gaps";
 // node, path, version, offset -> data, next
 inline constexpr std::string_view kHistoryRead = "history-read";
-// The error of both while cfsd still stores earlier changes. It goes on with that, so ask again.
+// The error of these while cfsd still stores earlier changes. It goes on with that, so ask again.
 inline constexpr std::string_view kHistoryBusy =
     "the disk under the history is busy: try again, or ask another node with -node";
 
@@ -27,6 +33,18 @@ inline constexpr std::string_view kMovedAway = "moved-away";
 inline constexpr std::string_view kMovedHere = "moved-here";
 inline constexpr std::string_view kFound = "found";  // the change itself is not recorded
 }  // namespace action
+
+// Each text is the caller's own. Empty: not known.
+struct Author {
+    std::string program{};
+    std::string login{};
+    std::string user{};  // of Proxmox VE
+    std::string task{};  // likewise
+
+    [[nodiscard]] bool is_known() const { return !login.empty(); }
+    // Proxmox's services run as root for all users, so that login says nothing beside a user.
+    [[nodiscard]] bool shows_login() const { return user.empty() || login != "root"; }
+};
 
 // A file as one change left it.
 struct FileVersion {
@@ -44,12 +62,20 @@ struct FileVersion {
     std::string digest{};        // of the content; empty in `priv`
     bool readable = false;       // kHistoryRead has its content
     std::uint64_t previous = 0;  // the version that it replaced; 0: none, or not kept
+    Author author{};             // of merged changes, that of the last
 };
+
+inline constexpr std::chrono::milliseconds kAuthorsDelay{150};
 
 struct HistoryPage {
     std::vector<FileVersion> versions{};  // newest first
     std::string problem{};                // why changes are not recorded now
+    std::uint64_t begins = 0;             // of kHistoryGaps: earlier changes may be missing
+    bool authors_due = false;  // those of the newest changes should come within kAuthorsDelay
 };
+
+// It looks only at the path, the time and the author.
+[[nodiscard]] bool passes(const FileVersion& version, const HistoryFilter& filter);
 
 [[nodiscard]] std::string encode(const HistoryPage& page);
 [[nodiscard]] totem::Result<HistoryPage, Error> decode_history_page(std::string_view bytes);

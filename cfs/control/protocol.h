@@ -120,6 +120,15 @@ inline constexpr std::string_view kList = "list";        // node, set, offset ->
 inline constexpr std::string_view kRead = "read";        // node, set, path, offset -> data, next
 inline constexpr std::string_view kDismiss = "dismiss";  // node, set
 
+// Which versions a request of history.h wants. Release 0.12.0 ignores it.
+struct HistoryFilter {
+    std::uint64_t since = 0;  // seconds since 1970, like the next; both are included
+    std::uint64_t until = 0;  // 0: no limit
+    std::uint32_t guest = 0;  // 0: any file
+    std::string by{};         // a user, login, program or task; empty: any
+    friend bool operator==(const HistoryFilter&, const HistoryFilter&) = default;
+};
+
 struct Request {
     std::string command{};
     std::uint32_t node = 0;
@@ -127,6 +136,7 @@ struct Request {
     std::string path{};
     std::uint64_t offset = 0;   // 0, then Reply::next
     std::uint64_t version = 0;  // see history.h
+    HistoryFilter filter{};
 };
 
 struct Reply {

@@ -7,6 +7,7 @@ quorate_shell(cfs_daemon_lib
     control/control_peers.cc control/control_socket.cc control/control_thread.cc control/file_pages.cc
     control/saved_changes.cc control/snapshot_pages.cc control/start_check.cc
     history/history_requests.cc history/history_thread.cc
+    history/author_relay.cc history/authors.cc history/caller.cc history/process_names.cc history/proxmox_users.cc
     config/config_reissue.cc config/local_config.cc
     pmxcfs/takeover.cc pmxcfs/takeover_files.cc pmxcfs/pmxcfs_watch.cc pmxcfs/live_export.cc
     alerts/store_alerts.cc alerts/node_directories.cc alerts/disk_name.cc alerts/disk_alerts.cc

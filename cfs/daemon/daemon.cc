@@ -315,6 +315,7 @@ void Daemon::make_control() {
     options.mount_hangs = [this] { return mount_->hangs(); };
     options.holds_readers = [this] { return holds_readers_.load(); };
     options.history = [this](const control::Request& request) { return history_->answer(request); };
+    options.record_authors = [this](auto notes) { history_->record_authors(std::move(notes)); };
     control_ =
         std::make_unique<ControlThread>(std::move(options), std::move(saved_), *published_, log_);
 }

@@ -370,6 +370,7 @@ void GroupThread::import_host_config() {
             import_host_config();  // what was refused is tried again at the next change of status
         }
     };
+    then = around_.published.authors().noting_own(wish->time, std::move(then));
     importing_ = submit(*wish, then);
 }
 

@@ -83,6 +83,7 @@ bool Published::accepting() const {
 }
 
 void Published::submit(Wish wish, Completion completion) {
+    completion = authors_.noting(wish.author, wish.time, std::move(completion));
     std::unique_lock lock(writes_mutex_);
     const std::uint64_t ticket = ++submitted_;
     writes_.on_submit(clock_now(), ticket);

@@ -17,6 +17,7 @@
 #include "cfs/core/pmxcfs/state.h"
 #include "cfs/daemon/alerts/alerts.h"
 #include "cfs/daemon/api/shared_status.h"
+#include "cfs/daemon/history/authors.h"
 #include "cfs/fuse/files.h"
 #include "health/write_watch.h"
 #include "totem/host/follow_quorum.h"
@@ -52,6 +53,13 @@ class Published final : public Files {
     [[nodiscard]] std::string node_name() const override { return node_name_; }
     void submit(Wish wish, Completion completion) override;
     void abandon(std::uint64_t caller) override { on_abandon_({caller}); }
+    [[nodiscard]] AuthorId identify(std::uint32_t thread, std::uint32_t uid,
+                                    std::string_view path) override {
+        return authors_.identify(thread, uid, path);
+    }
+    [[nodiscard]] bool remembers(AuthorId author) const override {
+        return authors_.find(author) != nullptr;
+    }
     [[nodiscard]] BacklogSize backlog() const override;
     [[nodiscard]] AccessRules access_rules() const override {
         return proxmox_ || follows_quorum_ ? AccessRules::kProxmox : AccessRules::kPlain;
@@ -63,6 +71,7 @@ class Published final : public Files {
     [[nodiscard]] StatusVersions status_versions() const override;
     [[nodiscard]] SharedStatus& shared_status() const noexcept { return shared_status_; }
     [[nodiscard]] Alerts& alerts() noexcept { return alerts_; }
+    [[nodiscard]] Authors& authors() noexcept { return authors_; }
     [[nodiscard]] health::WriteReport writes() const;
     // How long the store has been busy with its present commit.
     [[nodiscard]] totem::Duration storing() const;
@@ -123,6 +132,7 @@ class Published final : public Files {
 
     mutable SharedStatus shared_status_{node_name_};  // has its own lock
     Alerts alerts_;                                   // likewise
+    Authors authors_;                                 // likewise
 };
 
 }  // namespace cfs

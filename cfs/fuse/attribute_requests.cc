@@ -91,7 +91,8 @@ void AttributeRequests::set_in_tree(fuse_req_t request, const FoundInode& found,
     if (changes.empty()) {
         get(request, found.entry->inode);
     } else {
-        submit_all(context_.submitter.pending().add(request), std::move(changes));
+        const AuthorId author = context_.submitter.identify(request, changes.front());
+        submit_all(context_.submitter.pending().add(request, author), std::move(changes));
     }
 }
 

@@ -88,8 +88,10 @@ void DeferredRequests::perform(std::unique_lock<std::mutex>& lock) {
     std::vector<std::pair<Inode, Wish>> wishes;
     for (const DeferredFiles::Send& send : effects.sends) {
         const Ticket caller = send.caller != 0 ? waiting_.at(send.caller).ticket : Ticket{};
-        wishes.emplace_back(send.file,
-                            Wish{send.time, send.change, {}, static_cast<std::uint64_t>(caller)});
+        wishes.emplace_back(send.file, Wish{.time = send.time,
+                                            .change = send.change,
+                                            .caller = static_cast<std::uint64_t>(caller),
+                                            .author = creators_[send.file]});
     }
     lock.unlock();
     for (const auto& each : wishes) {
@@ -249,6 +251,12 @@ void DeferredRequests::create(fuse_req_t request, Place place, const fuse_file_i
         const std::lock_guard lock(mutex_);
         file = files_.create(monotonic_now(), *context_.inodes.view(),
                              {from_kernel(place.parent), place.name, pid, wall_clock()});
+        if (creators_.size() >= 2 * DeferredFiles::kFilesMax) {
+            std::erase_if(creators_, [this](const auto& each) { return !files_.find(each.first); });
+        }
+        if (file) {
+            creators_[file->inode] = opener_of(info);
+        }
     }
     if (!file) {
         ordinary_.files.create(request, place, info);

@@ -83,7 +83,8 @@ class DeferredRequests {
     DeferredFiles files_;  // by mutex_, as the rest
     DeferredFiles::CallId last_call_ = 0;
     std::map<DeferredFiles::CallId, Waiting> waiting_;
-    std::vector<Waiting> due_;  // to be handled again
+    std::map<Inode, AuthorId> creators_;  // of the deferred files, and of some that were
+    std::vector<Waiting> due_;            // to be handled again
     bool woken_ = false;
 };
 

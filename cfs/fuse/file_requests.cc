@@ -15,11 +15,10 @@ bool reads(const fuse_file_info& info) { return (info.flags & O_ACCMODE) != O_WR
 bool writes(const fuse_file_info& info) { return (info.flags & O_ACCMODE) != O_RDONLY; }
 bool truncates(const fuse_file_info& info) { return (info.flags & O_TRUNC) != 0; }
 
-// Reads and writes bypass the kernel's pages, which another node's change would make stale. The
-// handle says only whether the descriptor reads.
+// Reads and writes bypass the kernel's pages, which another node's change would make stale.
 fuse_file_info opened(fuse_file_info info) {
     info.direct_io = 1;
-    info.fh = reads(info) ? 1 : 0;
+    info.fh |= reads(info) ? 1U : 0U;
     return info;
 }
 
@@ -61,8 +60,8 @@ void FileRequests::create(fuse_req_t request, Place place, const fuse_file_info&
     if (would_block(info)) {
         context_.submitter.refuse(request, change, EACCES);
     } else {
-        context_.submitter.submit(request, change,
-                                  context_.after_create(request, place, {created}));
+        context_.submitter.submit(request, change, context_.after_create(request, place, {created}),
+                                  opener_of(info));
     }
 }
 
@@ -100,7 +99,7 @@ void FileRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& i
     } else if (changes && (!context_.files.accepting() || would_block(info))) {
         context_.submitter.refuse(request, inode, EACCES);
     } else if (truncates(info)) {
-        context_.submitter.submit(request, Truncate{inode, 0}, {truncated});
+        context_.submitter.submit(request, Truncate{inode, 0}, {truncated}, opener_of(info));
     } else {
         reply_open(request, inode, info);
     }
@@ -118,7 +117,7 @@ void FileRequests::reply_open(fuse_req_t request, Inode inode, const fuse_file_i
 }
 
 void FileRequests::release(Inode inode, const fuse_file_info& info) {
-    context_.inodes.close(inode, info.fh != 0);
+    context_.inodes.close(inode, (info.fh & 1U) != 0);
 }
 
 // ---- reading and writing ------------------------------------------------------------------------
@@ -148,7 +147,7 @@ void FileRequests::write(fuse_req_t request, Inode inode, Range range, const fus
     } else if (file.presence == Presence::kInTree && would_block(info)) {
         context_.submitter.refuse(request, inode, EACCES);
     } else if (file.presence == Presence::kInTree) {
-        write_through(request, inode, range, append);
+        write_through(request, inode, range, info);
     } else {
         context_.inodes.change_unlinked(inode, [&](const Content& content) {
             return content.written({{append ? content.size() : range.offset, range.data}});
@@ -157,7 +156,9 @@ void FileRequests::write(fuse_req_t request, Inode inode, Range range, const fus
     }
 }
 
-void FileRequests::write_through(fuse_req_t request, Inode inode, Range range, bool append) {
+void FileRequests::write_through(fuse_req_t request, Inode inode, Range range,
+                                 const fuse_file_info& info) {
+    const bool append = (info.flags & O_APPEND) != 0;
     const auto ended = [this, inode] { context_.inodes.set_writing(inode, false); };
     const auto written = [this, ended, size = range.data.size()](Ticket ticket, Inode /*inode*/) {
         ended();
@@ -166,7 +167,7 @@ void FileRequests::write_through(fuse_req_t request, Inode inode, Range range, b
     };
     context_.inodes.set_writing(inode, true);
     Change change = append ? Change(Append{inode, range.data}) : Change(Write{inode, {range}});
-    context_.submitter.submit(request, std::move(change), {written, ended});
+    context_.submitter.submit(request, std::move(change), {written, ended}, opener_of(info));
 }
 
 void FileRequests::sync(fuse_req_t request, Inode inode) {

@@ -29,7 +29,7 @@ class FileRequests {
     [[nodiscard]] bool would_block(const fuse_file_info& info) const;
     void answer_create(Ticket ticket, Inode inode, const fuse_file_info& info);
     void reply_open(fuse_req_t request, Inode inode, const fuse_file_info& info);
-    void write_through(fuse_req_t request, Inode inode, Range range, bool append);
+    void write_through(fuse_req_t request, Inode inode, Range range, const fuse_file_info& info);
 
     RequestContext context_;
 };

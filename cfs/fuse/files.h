@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
@@ -22,6 +23,9 @@
 
 namespace cfs {
 
+// Stands for the program and the user behind a request, for the history of files.
+enum class AuthorId : std::uint64_t { kNone = 0 };
+
 // A change that a caller wants, and what it owns.
 struct Wish {
     std::uint64_t time = 0;  // s, wall clock of this node
@@ -30,6 +34,7 @@ struct Wish {
     std::uint64_t caller = 0;             // as in Submit, like the next two
     std::uint32_t process = 0;
     bool temporary = false;
+    AuthorId author = AuthorId::kNone;
 };
 
 // What became of it: cfs::Answer without the ticket.
@@ -95,6 +100,14 @@ class Files {
     virtual void submit(Wish wish, Completion completion) = 0;
     // See CallerGone. The completions are still called.
     virtual void abandon(std::uint64_t caller) = 0;
+
+    // The author of a change of `path` by a thread that is waiting for its system call.
+    [[nodiscard]] virtual AuthorId identify(std::uint32_t /*thread*/, std::uint32_t /*uid*/,
+                                            std::string_view /*path*/) {
+        return AuthorId::kNone;
+    }
+    // An id is forgotten after many later ones.
+    [[nodiscard]] virtual bool remembers(AuthorId /*author*/) const { return false; }
 
     [[nodiscard]] virtual BacklogSize backlog() const { return {}; }
     [[nodiscard]] virtual AccessRules access_rules() const { return AccessRules::kPlain; }

@@ -113,13 +113,20 @@ void on_open(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
     } else if (server_of(request).names.withdraws_alias(request, KernelInode{inode})) {
         fuse_reply_err(request, ESTALE);  // the kernel looks the path up again
     } else {
-        server_of(request).deferred.open(request, in_tree(inode), *info);
+        const bool changes = (info->flags & O_ACCMODE) != O_RDONLY;
+        const AuthorId opener =
+            changes ? server_of(request).submitter.identify(request, Truncate{in_tree(inode)})
+                    : AuthorId::kNone;
+        server_of(request).deferred.open(request, in_tree(inode), with_opener(*info, opener));
     }
 }
 
 void on_create(fuse_req_t request, fuse_ino_t parent, const char* name, mode_t /*mode*/,
                fuse_file_info* info) {
-    server_of(request).deferred.create(request, {KernelInode{parent}, name}, *info);
+    const AuthorId opener =
+        server_of(request).submitter.identify(request, Create{in_tree(parent), name});
+    server_of(request).deferred.create(request, {KernelInode{parent}, name},
+                                       with_opener(*info, opener));
 }
 
 void on_read(fuse_req_t request, fuse_ino_t inode, std::size_t size, off_t offset,

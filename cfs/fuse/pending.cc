@@ -14,7 +14,7 @@ constexpr std::chrono::milliseconds kLook{30};
 
 }  // namespace
 
-Ticket Pending::add(fuse_req_t request) {
+Ticket Pending::add(fuse_req_t request, AuthorId author) {
     // Of any signal, also of those that a program handles and goes on after. Disks let nobody go
     // for these, and programs do not expect it: so this says only that it is time to look.
     const auto on_signal = [](fuse_req_t /*request*/, void* self) {
@@ -26,7 +26,7 @@ Ticket Pending::add(fuse_req_t request) {
     if (closed_ != 0) {
         fuse_reply_err(request, closed_);
     } else {
-        waiting_.emplace(ticket, Waiting{request, Clock::now()});
+        waiting_.emplace(ticket, Waiting{request, Clock::now(), author});
     }
     return ticket;
 }

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "cfs/fuse/files.h"
 #include "cfs/fuse/low_level.h"
 
 namespace cfs {
@@ -22,7 +23,7 @@ enum class Ticket : std::uint64_t {};
 class Pending {
   public:
     // In the mount's loop, as let_killed_go().
-    [[nodiscard]] Ticket add(fuse_req_t request);
+    [[nodiscard]] Ticket add(fuse_req_t request, AuthorId author = AuthorId::kNone);
 
     // Calls reply(request), unless it was answered: then false. The session outlives the call:
     // close() waits.
@@ -58,6 +59,12 @@ class Pending {
                    : static_cast<std::uint32_t>(fuse_req_ctx(found->second.request)->pid);
     }
 
+    [[nodiscard]] AuthorId author_of(Ticket ticket) {
+        const std::lock_guard lock(mutex_);
+        const auto found = waiting_.find(ticket);
+        return found == waiting_.end() ? AuthorId::kNone : found->second.author;
+    }
+
     // Answers all, and whatever is added later, with this error.
     void close(int error);
 
@@ -66,6 +73,7 @@ class Pending {
     struct Waiting {
         fuse_req_t request = nullptr;
         Clock::time_point since{};
+        AuthorId author = AuthorId::kNone;
     };
 
     // With the lock: whom it is time to look at, and the thread that asked.

@@ -27,6 +27,15 @@ struct Place {
 // The thread that has made the system call.
 [[nodiscard]] inline pid_t thread_of(fuse_req_t request) { return fuse_req_ctx(request)->pid; }
 
+// The handle of a tree's file has its opener above the lowest bit, which says whether it reads.
+[[nodiscard]] inline fuse_file_info with_opener(fuse_file_info info, AuthorId opener) {
+    info.fh = static_cast<std::uint64_t>(opener) << 1U;
+    return info;
+}
+[[nodiscard]] inline AuthorId opener_of(const fuse_file_info& info) {
+    return AuthorId{info.fh >> 1U};
+}
+
 struct RequestContext {
     Files& files;
     InodeTable& inodes;

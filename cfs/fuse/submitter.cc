@@ -69,8 +69,20 @@ std::string path_of(const InodeTable& inodes, const Change& change) {
 
 std::uint64_t wall_clock() noexcept { return static_cast<std::uint64_t>(std::time(nullptr)); }
 
-void Submitter::submit(fuse_req_t request, Change change, Then then) {
-    const Ticket ticket = pending_.add(request);
+AuthorId Submitter::identify(fuse_req_t request, const Change& change) const {
+    if (std::holds_alternative<MakeDirectory>(change) ||
+        std::holds_alternative<RemoveDirectory>(change) ||
+        std::holds_alternative<SetTime>(change) || std::holds_alternative<RequestUnlock>(change)) {
+        return AuthorId::kNone;
+    }
+    const fuse_ctx& caller = *fuse_req_ctx(request);
+    return files_.identify(static_cast<std::uint32_t>(caller.pid), caller.uid,
+                           path_of(inodes_, change));
+}
+
+void Submitter::submit(fuse_req_t request, Change change, Then then, AuthorId opener) {
+    const Ticket ticket =
+        pending_.add(request, files_.remembers(opener) ? opener : identify(request, change));
     submit(ticket, std::move(change), std::move(then));
 }
 
@@ -78,6 +90,7 @@ void Submitter::submit(Ticket ticket, Change change, Then then) {
     Wish wish = with_own_copies(std::move(change));
     wish.caller = static_cast<std::uint64_t>(ticket);
     wish.process = pending_.process_of(ticket);
+    wish.author = pending_.author_of(ticket);
     Files::Completion completion = [this, owner = owner_, ticket, wish,
                                     then = std::move(then)](const Done& done) {
         const auto alive = owner.lock();
@@ -104,6 +117,7 @@ void Submitter::send(const Wish& wish, Files::Completion ended) {
     Wish own = with_own_copies(wish.change);
     own.time = wish.time;
     own.caller = wish.caller;
+    own.author = wish.author;
     own.process = pending_.process_of(Ticket{wish.caller});
     own.temporary = wish.caller == 0;  // only the rename of a deferred file has a caller
     Files::Completion completion = [this, owner = owner_, own,

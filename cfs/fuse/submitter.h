@@ -37,8 +37,11 @@ class Submitter {
     // `owner` holds everything that callbacks use. Once it is gone, results are ignored.
     void set_owner(std::weak_ptr<void> owner) { owner_ = std::move(owner); }
 
-    // Names and data in `change` are copied.
-    void submit(fuse_req_t request, Change change, Then then);
+    // The request's caller, as the author of `change`. None if such a change has no history.
+    [[nodiscard]] AuthorId identify(fuse_req_t request, const Change& change) const;
+
+    // Names and data in `change` are copied. Its author is `opener`, or else the request's caller.
+    void submit(fuse_req_t request, Change change, Then then, AuthorId opener = AuthorId::kNone);
     // A further change for a request that waits already.
     void submit(Ticket ticket, Change change, Then then);
     // A change whose request, if any, `ended` answers. Names and data are copied, and a failure is

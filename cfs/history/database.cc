@@ -46,6 +46,18 @@ CREATE TRIGGER delete_content AFTER DELETE ON version BEGIN
 END;
 COMMIT;
 )";
+// Release 0.12.0 lacks these. It ignores the table, and SQLite keeps the rest up to date for it.
+constexpr const char* kAdditions = R"(
+BEGIN;
+CREATE TABLE IF NOT EXISTS author (id INTEGER PRIMARY KEY, program, login, user, task);
+CREATE TRIGGER IF NOT EXISTS delete_author AFTER DELETE ON version BEGIN
+    DELETE FROM author WHERE id = old.id;
+END;
+CREATE INDEX IF NOT EXISTS version_by_time ON version (time);
+CREATE INDEX IF NOT EXISTS inexact_version ON version (since) WHERE source != 0;
+COMMIT;
+)";
+static_assert(static_cast<int>(Source::kOperations) == 0 && static_cast<int>(Source::kFound) == 2);
 static_assert(kHistoryApplicationId == 1364546120 && kHistoryFormat == 1);
 
 // Empty if the file does not exist.
@@ -65,7 +77,7 @@ FileState decode_state(const std::vector<std::byte>& bytes) {
     return {!bytes.empty(), in.flag(), in.u64(), in.digest()};
 }
 
-// From SELECT *.
+// From SELECT * FROM version LEFT JOIN author USING (id).
 StoredVersion read_version(Statement& row) {
     StoredVersion stored;
     Version& version = stored.version;
@@ -80,6 +92,10 @@ StoredVersion read_version(Statement& row) {
     version.before = decode_state(row.blob());
     version.after = decode_state(row.blob());
     stored.has_content = !row.is_null();
+    row.skip();  // content_bytes
+    row.skip();  // since
+    row.skip();  // lasting
+    stored.author = {row.text(), row.text(), row.text(), row.text()};
     return stored;
 }
 
@@ -177,7 +193,8 @@ std::optional<StoreError> Database::prepare() {
                           path_ + ": made by a later version, left as it is"};
     }
     if (!sqlite::execute(*handle_, kSettings) ||
-        (*tables == 0 && !sqlite::execute(*handle_, kTables))) {
+        (*tables == 0 && !sqlite::execute(*handle_, kTables)) ||
+        !sqlite::execute(*handle_, kAdditions)) {
         return error("cannot be opened");
     }
     const auto last = number_from(*handle_, "SELECT coalesce(max(id), 0) FROM version");
@@ -189,6 +206,7 @@ std::optional<StoreError> Database::prepare() {
 
 // Many changes take several transactions, so that neither file grows far before a pruning.
 std::optional<StoreError> Database::store(const std::vector<FileChange>& changes,
+                                          const std::vector<Attributed>& authors,
                                           std::uint64_t now) {
     auto next = changes.begin();
     bool done = true;
@@ -197,6 +215,8 @@ std::optional<StoreError> Database::store(const std::vector<FileChange>& changes
         for (bytes_ = 0; done && next != changes.end() && bytes_ <= retention_.bytes / 64; ++next) {
             done = put(*next, now);
         }
+        const auto put_author = [this](const Attributed& each) { return put(each); };
+        done = done && (next != changes.end() || std::ranges::all_of(authors, put_author));
         done = done && prune_if_due(now) && sqlite::execute(*handle_, "COMMIT");
     } while (done && next != changes.end());
     return done ? std::nullopt : std::optional(error("cannot be written"));
@@ -224,7 +244,17 @@ bool Database::put(const FileChange& change, std::uint64_t now) {
         return false;
     }
     version.number = number_after(previous, version.number);
-    return insert(version, now);
+    Statement outdated(*handle_, "DELETE FROM author WHERE id = ?");
+    return insert(version, now) && (!change.made_by || outdated.bind(version.id).run());
+}
+
+// The version may have been withdrawn, or have expired.
+bool Database::put(const Attributed& attributed) {
+    const Author& author = *attributed.author;
+    Statement put(*handle_,
+                  "INSERT OR REPLACE INTO author SELECT id, ?, ?, ?, ? FROM version WHERE id = ?");
+    put.bind(author.program).bind(author.login).bind(author.user).bind(author.task);
+    return put.bind(attributed.id).run();
 }
 
 bool Database::insert(const Version& version, std::uint64_t now) {
@@ -293,44 +323,65 @@ bool Database::prune_if_due(std::uint64_t now) {
 
 // ---- reading ------------------------------------------------------------------------------------
 
-Database::Result<std::vector<StoredVersion>> Database::list(const std::string& path,
-                                                            std::uint64_t id, std::uint64_t count) {
-    const std::string first = path + '/';
-    const std::string end = path + static_cast<char>('/' + 1);
-    Statement row(*handle_,
-                  "SELECT * FROM version WHERE id < ? AND "
-                  "(path = ? OR (source != ? AND path > ? AND path < ?)) ORDER BY id DESC LIMIT ?");
-    row.bind(id).bind(path).bind(static_cast<std::uint8_t>(Source::kFound));
-    row.bind(first).bind(end).bind(count);
-    std::vector<StoredVersion> versions;
-    while (row.step()) {
-        versions.push_back(read_version(row));
+Database::Result<std::vector<std::uint64_t>> Database::search(const Search& search) {
+    auto ids = search_ids(*handle_, search);
+    if (!ids) {
+        return Unexpected{error("cannot be read")};
+    }
+    return std::move(*ids);
+}
+
+Database::Result<std::vector<std::uint64_t>> Database::inexact_ids(std::uint64_t since) {
+    Statement row(*handle_, "SELECT id FROM version WHERE source != 0 AND since >= ?");
+    std::vector<std::uint64_t> ids;
+    for (row.bind(since); row.step();) {
+        ids.push_back(row.number());
     }
     if (row.failed()) {
         return Unexpected{error("cannot be read")};
     }
-    return versions;
+    return ids;
+}
+
+// Only the time of a change that this node saw says when it was recording.
+Database::Result<std::uint64_t> Database::begins(std::uint64_t now) {
+    Statement row(*handle_,
+                  "SELECT CASE source WHEN 0 THEN time ELSE since END FROM version "
+                  "WHERE source != 2 ORDER BY id LIMIT 1");
+    const bool found = row.step();
+    if (row.failed()) {
+        return Unexpected{error("cannot be read")};
+    }
+    return std::max(found ? row.number() : now, now - std::min(now, retention_.seconds));
+}
+
+Database::Result<std::optional<StoredVersion>> Database::first_of(Statement& row) const {
+    const bool found = row.step();
+    if (row.failed()) {
+        return Unexpected{error("cannot be read")};
+    }
+    return found ? std::optional(read_version(row)) : std::nullopt;
+}
+
+Database::Result<std::optional<StoredVersion>> Database::at(std::uint64_t id) {
+    Statement row(*handle_, "SELECT * FROM version LEFT JOIN author USING (id) WHERE id = ?");
+    return first_of(row.bind(id));
 }
 
 Database::Result<std::optional<StoredVersion>> Database::before(const std::string& path,
                                                                 std::uint64_t id) {
     Statement row(*handle_,
-                  "SELECT * FROM version WHERE path = ? AND id < ? ORDER BY id DESC LIMIT 1");
-    const bool found = row.bind(path).bind(id).step();
-    if (row.failed()) {
-        return Unexpected{error("cannot be read")};
-    }
-    return found ? std::optional(read_version(row)) : std::nullopt;
+                  "SELECT * FROM version LEFT JOIN author USING (id) "
+                  "WHERE path = ? AND id < ? ORDER BY id DESC LIMIT 1");
+    return first_of(row.bind(path).bind(id));
 }
 
 Database::Result<std::optional<StoredVersion>> Database::find(const std::string& path,
                                                               std::uint64_t number) {
-    Statement row(*handle_, "SELECT * FROM version WHERE path = ? AND number = ?");
-    const bool found = row.bind(path).bind(number).step();
-    if (row.failed()) {
-        return Unexpected{error("cannot be read")};
-    }
-    return found ? std::optional(read_version(row)) : std::nullopt;
+    Statement row(*handle_,
+                  "SELECT * FROM version LEFT JOIN author USING (id) "
+                  "WHERE path = ? AND number = ?");
+    return first_of(row.bind(path).bind(number));
 }
 
 Database::Result<Content> Database::content(const Version& version) {

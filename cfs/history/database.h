@@ -11,13 +11,16 @@
 #include <vector>
 
 #include "cfs/core/tree/store.h"
+#include "cfs/history/attribution.h"
 #include "cfs/history/retention.h"
+#include "cfs/history/search.h"
 #include "cfs/history/tracker.h"
 #include "totem/core/result.h"
 
 namespace cfs::sqlite {
 class Database;
-}
+class Statement;
+}  // namespace cfs::sqlite
 
 namespace cfs::file_history {
 
@@ -26,6 +29,7 @@ inline constexpr std::uint32_t kHistoryFormat = 1;
 struct StoredVersion {
     Version version;
     bool has_content = false;
+    Author author{};
 };
 
 // `state` as it is stored for `path`: without a digest in `priv`, from which a secret could be
@@ -39,7 +43,6 @@ class Database {
   public:
     template <typename Value>
     using Result = totem::Result<Value, StoreError>;
-    static constexpr std::uint64_t kAfterAll = ~std::uint64_t{0} >> 1U;
 
     // Creates it, with mode 0600, if there is none.
     [[nodiscard]] static Result<std::unique_ptr<Database>> open(const std::string& path,
@@ -53,12 +56,17 @@ class Database {
     [[nodiscard]] std::uint64_t last_id_at_open() const noexcept { return last_id_; }
     // Also deletes what has expired. After an error, open it again.
     [[nodiscard]] std::optional<StoreError> store(const std::vector<FileChange>& changes,
+                                                  const std::vector<Attributed>& authors,
                                                   std::uint64_t now);
 
-    // The versions of a file, or the changes below a directory, with ids below `id`. Newest first.
-    // The root's path is empty.
-    [[nodiscard]] Result<std::vector<StoredVersion>> list(const std::string& path, std::uint64_t id,
-                                                          std::uint64_t count);
+    // As search_ids().
+    [[nodiscard]] Result<std::vector<std::uint64_t>> search(const Search& search);
+    // The versions whose change this node did not see, and that it has recorded or replaced at
+    // `since` or later.
+    [[nodiscard]] Result<std::vector<std::uint64_t>> inexact_ids(std::uint64_t since);
+    // From this time on, no change has expired by its age or is older than the history itself.
+    [[nodiscard]] Result<std::uint64_t> begins(std::uint64_t now);
+    [[nodiscard]] Result<std::optional<StoredVersion>> at(std::uint64_t id);
     // The newest version of a file with an id below `id`.
     [[nodiscard]] Result<std::optional<StoredVersion>> before(const std::string& path,
                                                               std::uint64_t id);
@@ -73,9 +81,11 @@ class Database {
     [[nodiscard]] std::optional<StoreError> prepare();
     [[nodiscard]] bool put(const FileChange& change, std::uint64_t now);
     [[nodiscard]] bool insert(const Version& version, std::uint64_t now);
+    [[nodiscard]] bool put(const Attributed& attributed);
     [[nodiscard]] bool keep_content(const Version& version, const FileChange& replaced_by,
                                     std::uint64_t now);
     [[nodiscard]] bool prune_if_due(std::uint64_t now);
+    [[nodiscard]] Result<std::optional<StoredVersion>> first_of(sqlite::Statement& row) const;
     [[nodiscard]] StoreError error(const char* what) const;
 
     std::string path_;

@@ -40,15 +40,6 @@ bool has_part(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;
 }
 
-// Locks, HA's status files, and the backup and swap files of editors.
-bool is_ignored(std::string_view path) {
-    const std::string_view name = name_in(path);
-    const bool swap = name.starts_with('.') && (name.ends_with(".swp") || name.ends_with(".swo") ||
-                                                name.ends_with(".swx") || name.ends_with(".swpx"));
-    return path.empty() || path.size() > kPathBytesMax || path.starts_with("/priv/lock/") ||
-           is_ha_status(path) || name.ends_with('~') || swap;
-}
-
 // Whether a new file that is renamed so was made for that purpose. One that becomes "NAME.old", or
 // a guest that moves to another node, was not.
 bool looks_temporary(std::string_view from, std::string_view to, bool replaces) {
@@ -63,6 +54,15 @@ bool looks_temporary(std::string_view from, std::string_view to, bool replaces) 
 
 bool is_of_directory(const Changed& change) {
     return (change.after ? change.after : change.before)->is_directory();
+}
+
+// kRootInode if there is none, or several, of which any may have carried a file.
+Inode only_moved_directory(const std::vector<Changed>& changed) {
+    const auto is_moved = [](const Changed& change) {
+        return is_kind<Move>(change.cause) && change.after && change.after->is_directory();
+    };
+    const bool one = std::ranges::count_if(changed, is_moved) == 1;
+    return one ? std::ranges::find_if(changed, is_moved)->inode : kRootInode;
 }
 
 // Empty for null. The entry's directory may exist in only one of the trees.
@@ -94,11 +94,12 @@ EntryRef replaced_by_put(const std::vector<Changed>& changed, std::size_t at) {
     return found ? changed[at - 1].before : nullptr;
 }
 
-void merge_into(Version& earlier, Version later) {
-    later.id = earlier.id;
-    later.before = earlier.before;
-    later.changes += earlier.changes;
-    earlier = std::move(later);
+void merge_into(FileChange& earlier, FileChange later) {
+    later.version.id = earlier.version.id;
+    later.version.before = earlier.version.before;
+    later.version.changes += earlier.version.changes;
+    earlier.version = std::move(later.version);
+    earlier.made_by = later.made_by;
 }
 
 }  // namespace
@@ -108,6 +109,14 @@ FileState state_of(const EntryRef& entry) {
         return {};
     }
     return {true, entry->owner_only, entry->content.size(), entry->content.digest()};
+}
+
+bool is_ignored(std::string_view path) {
+    const std::string_view name = name_in(path);
+    const bool swap = name.starts_with('.') && (name.ends_with(".swp") || name.ends_with(".swo") ||
+                                                name.ends_with(".swx") || name.ends_with(".swpx"));
+    return path.empty() || path.size() > kPathBytesMax || path.starts_with("/priv/lock/") ||
+           is_ha_status(path) || name.ends_with('~') || swap;
 }
 
 void Tracker::restart_after(std::uint64_t id) {
@@ -153,6 +162,7 @@ void Tracker::jump_to(View view, std::uint64_t now) {
 void Tracker::follow(const TreeView& view, const std::vector<Changed>& changed) {
     std::map<Inode, std::string> paths;  // of the files that changed since view_
     Cause directory_moved;
+    const Inode carrier = only_moved_directory(changed);
     for (std::size_t at = 0; at < changed.size(); ++at) {
         const Changed& change = changed[at];
         if (is_of_directory(change)) {
@@ -164,10 +174,11 @@ void Tracker::follow(const TreeView& view, const std::vector<Changed>& changed) 
             known != paths.end() ? known->second : view_->path_of(change.inode);
         const std::string to = path_after(*view_, view, change.after);
         paths[change.inode] = to;
-        const Step step{change.before, change.after,
-                        change.carried ? directory_moved : change.cause};
+        const Step step = change.carried
+                              ? Step{change.before, change.after, directory_moved, carrier}
+                              : Step{change.before, change.after, change.cause, change.inode};
         if (is_kind<Put>(step.cause)) {
-            replace(to, {replaced_by_put(changed, at), change.after, step.cause});
+            replace(to, {replaced_by_put(changed, at), change.after, step.cause, step.subject});
         } else if (!from.empty() && !to.empty() && from != to) {
             const EntryRef replaced = replaced_by(changed, at);
             rename(from, to, step, replaced);
@@ -201,7 +212,9 @@ void Tracker::compare(const TreeView& view, const std::vector<Changed>& changed)
         steps.emplace(step.cause.version, std::pair{path, step});
     }
     for (const auto& each : steps) {
-        begin(each.second.first, each.second.second).version.source = Source::kCatchUp;
+        FileChange& change = begin(each.second.first, each.second.second);
+        change.version.source = Source::kCatchUp;
+        change.made_by.reset();
     }
 }
 
@@ -257,12 +270,13 @@ void Tracker::rename(const std::string& from, const std::string& to, const Step&
     const bool unlisted = is_ignored(from) || (looks_temporary(from, to, replaced != nullptr) &&
                                                withdraw_temporary(from, step.cause.time));
     if (!unlisted) {
-        FileChange& left = begin(from, {step.before, nullptr, step.cause});
+        FileChange& left = begin(from, {step.before, nullptr, step.cause, step.subject});
         left.version.other = to.size() <= kPathBytesMax ? to : "";
         left.old = is_private(to) ? nullptr : left.old;
     }
     if (!is_ignored(to)) {
-        begin(to, {replaced, step.after, step.cause}).version.other = unlisted ? "" : from;
+        begin(to, {replaced, step.after, step.cause, step.subject}).version.other =
+            unlisted ? "" : from;
     }
 }
 
@@ -296,7 +310,7 @@ bool Tracker::withdraw_temporary(const std::string& path, std::uint64_t time) {
 FileChange& Tracker::begin(const std::string& path, const Step& step) {
     Recent& recent = recent_[path];
     if (recent.unreported && recent.begun > kBurst && !recent.ended.empty()) {
-        merge_into(recent.ended.back().version, std::move(recent.current.version));
+        merge_into(recent.ended.back(), std::move(recent.current));
         recent.created_id = 0;
     } else if (recent.unreported) {
         recent.ended.push_back(std::move(recent.current));
@@ -319,6 +333,12 @@ FileChange& Tracker::begin(const std::string& path, const Step& step) {
 void Tracker::extend(Recent& recent, const Step& step) {
     Version& version = recent.current.version;
     const Cause& cause = step.cause;
+    // A chmod that only completes a change does not make it that of another program.
+    const bool completes =
+        is_kind<SetOwnerOnly>(cause) && version.number != 0 && version.before != version.after;
+    if (!completes) {
+        recent.current.made_by = {cause.node, cause.version, cause.time, step.subject};
+    }
     version.after = state_of(step.after);
     version.number = cause.version;
     version.time = cause.time;
@@ -356,6 +376,7 @@ std::vector<FileChange> Tracker::take(std::uint64_t now) {
             continue;
         }
         all.push_back(recent.current);
+        recent.current.made_by.reset();
         if (recent.current.version.before != recent.current.version.after) {
             recent.current.old = nullptr;
         }

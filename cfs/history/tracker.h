@@ -9,11 +9,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
 #include "cfs/core/tree/tree_view.h"
+#include "cfs/history/author.h"
 
 namespace cfs::file_history {
 
@@ -26,6 +28,8 @@ struct FileState {
     friend bool operator==(const FileState&, const FileState&) = default;
 };
 [[nodiscard]] FileState state_of(const EntryRef& entry);
+// Locks, HA's status files, and the backup and swap files of editors have no history.
+[[nodiscard]] bool is_ignored(std::string_view path);
 
 enum class Source : std::uint8_t {
     kOperations,  // this node applied them
@@ -51,6 +55,8 @@ struct Version {
 struct FileChange {
     Version version{};
     EntryRef old{};  // the file before the change, in the first report only; never a private one
+    // The operation whose author is that of the change. Absent: the same as in the last report.
+    std::optional<OperationKey> made_by{};
 };
 
 class Tracker {
@@ -90,6 +96,7 @@ class Tracker {
         EntryRef before;
         EntryRef after;
         Cause cause;
+        Inode subject{};  // as in OperationKey
     };
 
     void follow(const TreeView& view, const std::vector<Changed>& changed);

@@ -10,7 +10,7 @@ add_library(fuzz_targets STATIC EXCLUDE_FROM_ALL
     targets/knet.cc targets/backlog.cc targets/guests.cc)
 target_link_libraries(fuzz_targets
     PUBLIC totem_core
-    PRIVATE cfs_api cfs_backlog cfs_control pvecm_channel pvecm_guests health_core totem_doors totem_knet_transport reconfig_rejoin votequorum_doors
+    PRIVATE cfs_api cfs_backlog cfs_control cfs_history pvecm_channel pvecm_guests health_core totem_doors totem_knet_transport reconfig_rejoin votequorum_doors
         GTest::gtest nlohmann_json::nlohmann_json quorate_options)
 target_compile_definitions(fuzz_targets PRIVATE QUORATE_SOURCE_DIR=".")
 target_compile_options(fuzz_targets PRIVATE -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)

@@ -35,6 +35,7 @@ std::string ApiBackend::status(std::string_view node, std::string_view key) {
 void ApiBackend::add_log_entry(LogEntry entry) {
     const auto wall = std::chrono::duration_cast<std::chrono::microseconds>(
         std::chrono::system_clock::now().time_since_epoch());
+    published_->authors().on_log_entry(clock_now(), entry);
     entry.node = published_->node_name();
     published_->shared_status().use([&](StatusStore& store) {
         store.log.add(std::move(entry), static_cast<std::uint64_t>(wall.count()));

@@ -18,6 +18,7 @@ class ApiBackend final : public api::Backend {
     [[nodiscard]] Errno set_status(std::string_view key, std::string_view data) override;
     [[nodiscard]] std::string status(std::string_view node, std::string_view key) override;
     void add_log_entry(LogEntry entry) override;
+    void on_refresh(std::uint32_t pid) override { published_->authors().on_refresh(pid); }
     [[nodiscard]] std::string log_text(std::size_t count, std::string_view user) override;
 
   private:

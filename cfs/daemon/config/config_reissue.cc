@@ -4,6 +4,7 @@
 #include <ctime>
 #include <memory>
 #include <span>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
@@ -95,7 +96,8 @@ void ConfigReissue::write(const Entry& file, const TreeUpdate& update) {
     const auto time = static_cast<std::uint64_t>(std::time(nullptr));
     const Truncate cut{file.inode, update.text.size()};
     const auto ignore = [](const Done&) {};
-    const auto then = [this, time, cut, ignore,
+    const AuthorId self = files_->identify(static_cast<std::uint32_t>(::getpid()), ::geteuid(), {});
+    const auto then = [this, time, cut, self, ignore,
                        padded = text->size() > cut.size](const Done& done) {
         if (done.refusal != Refusal::kNone || done.outcome.error == Errno::kStale) {
             return;
@@ -105,11 +107,12 @@ void ConfigReissue::write(const Entry& file, const TreeUpdate& update) {
                         fmt::format("corosync.conf cannot be written (error {})",
                                     static_cast<int>(done.outcome.error)));
         } else if (padded) {
-            files_->submit({time, cut, nullptr}, ignore);
+            files_->submit({.time = time, .change = cut, .author = self}, ignore);
         }
     };
     const Ranges all{{0, std::as_bytes(std::span(*text))}};
-    files_->submit({time, Write{file.inode, all}, text}, then);
+    files_->submit({.time = time, .change = Write{file.inode, all}, .owner = text, .author = self},
+                   then);
 }
 
 }  // namespace cfs

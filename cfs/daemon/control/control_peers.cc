@@ -139,7 +139,11 @@ void ControlPeers::receive(const client::Message& message) {
     Message received{static_cast<Kind>(bytes[1]), totem::raw(message.sender.node),
                      little_endian(bytes.subspan(6, 8)), std::string(body.size(), '\0')};
     std::ranges::copy(body, std::as_writable_bytes(std::span(received.body)).begin());
-    if (received.kind != Kind::kAnnouncement) {
+    if (received.kind == Kind::kAuthors) {
+        if (received.node != self()) {
+            received_.push_back(std::move(received));
+        }
+    } else if (received.kind != Kind::kAnnouncement) {
         if (little_endian(bytes.subspan(2, 4)) == self()) {
             received_.push_back(std::move(received));
         }

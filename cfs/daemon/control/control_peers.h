@@ -4,7 +4,7 @@
 // separate from the replicas', so it also works in a conflict and on a full disk.
 //
 // A message is format 1, kind 1, target node 4, ticket 8 (little-endian), and then a message of
-// cfs/control/protocol.h.
+// cfs/control/protocol.h. That of kAuthors has no target, and the notes of cfs/history/author.h.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ namespace cfs {
 
 class ControlPeers {
   public:
-    enum class Kind : std::uint8_t { kAnnouncement = 1, kRequest, kReply };
+    enum class Kind : std::uint8_t { kAnnouncement = 1, kRequest, kReply, kAuthors };
     struct Message {
         Kind kind{};
         std::uint32_t node = 0;    // the target of a sent message, the sender of a received one
@@ -37,7 +37,7 @@ class ControlPeers {
     // Call run() when fd() is readable, and at wake_at().
     [[nodiscard]] int fd() const noexcept { return transport_.fd(); }
     [[nodiscard]] std::optional<totem::Instant> wake_at() const;
-    // Returns the requests and replies that have come for this node.
+    // Returns the requests and replies that have come for this node, and the authors of others.
     [[nodiscard]] std::vector<Message> run(totem::Instant now);
 
     // A message may be lost when the membership changes.

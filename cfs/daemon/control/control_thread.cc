@@ -123,8 +123,10 @@ void ControlThread::run() {
         }
         fail_lost_requests(now);
         reissue_.run(now, saved_.config());
+        authors_.run(now);
         wait();
     }
+    authors_.flush(clock_now());
 }
 
 // False: the thread is to end.
@@ -142,6 +144,7 @@ bool ControlThread::take_wakeups() {
 void ControlThread::wait() {
     std::optional<Instant> wake = totem::earlier(peers_.wake_at(), socket_.wake_at());
     wake = totem::earlier(wake, reissue_.wake_at());
+    wake = totem::earlier(wake, authors_.wake_at());
     wake = totem::earlier(wake, snapshots_.expire(clock_now()));
     if (!forwarded_.empty()) {
         wake = totem::earlier(wake, std::optional(forwarded_.begin()->second.deadline));
@@ -152,6 +155,7 @@ void ControlThread::wait() {
     polled.push_back({wakeups_.fd(), POLLIN, 0});
     polled.push_back({newly_saved_.fd(), POLLIN, 0});
     polled.push_back({peers_.fd(), POLLIN, 0});
+    polled.push_back({authors_.fd(), POLLIN, 0});
     ::poll(polled.data(), polled.size(), wake ? std::max(static_cast<int>(left.count()), 0) : -1);
 }
 
@@ -188,6 +192,8 @@ void ControlThread::on_message(Instant now, const ControlPeers::Message& message
         const auto request = control::decode_request(message.body);
         peers_.send(now, {ControlPeers::Kind::kReply, message.node, message.ticket,
                           request ? answer(now, *request) : error_reply(request.error().text)});
+    } else if (message.kind == ControlPeers::Kind::kAuthors) {
+        authors_.on_message(message);
     } else if (message.ticket == ConfigReissue::kTicket) {
         reissue_.on_reply(message.node, message.body);
     } else if (message.kind == ControlPeers::Kind::kReply && forwarded_.erase(message.ticket) > 0) {
@@ -229,7 +235,9 @@ control::Reply ControlThread::perform(Instant now, const control::Request& reque
         return request.set.empty() ? list_page(*files_.snapshot(), request.offset)
                                    : saved_.list(request);
     }
-    if (request.command == control::kHistoryList || request.command == control::kHistoryRead) {
+    if (request.command == control::kHistoryList || request.command == control::kHistoryRead ||
+        request.command == control::kHistoryGaps) {
+        authors_.flush(now);
         return ask_history(request);
     }
     if (request.command == ConfigReissue::kCommand) {

@@ -18,6 +18,7 @@
 #include "cfs/daemon/control/saved_changes.h"
 #include "cfs/daemon/control/snapshot_pages.h"
 #include "cfs/daemon/control/start_check.h"
+#include "cfs/daemon/history/author_relay.h"
 #include "cfs/daemon/inbox.h"
 #include "cfs/daemon/published.h"
 #include "cfs/daemon/store_thread.h"
@@ -38,6 +39,7 @@ class ControlThread {
         std::function<void(NodeId, Files::Completion)> keep;
         // Answers the requests of cfs/control/history.h.
         std::function<control::Reply(const control::Request&)> history;
+        AuthorRelay::Record record_authors;
         std::function<bool()> files_lost;  // the tree is empty only because of damage
         std::function<bool()> mount_hangs;
         std::function<bool()> holds_readers;
@@ -100,6 +102,7 @@ class ControlThread {
     ControlPeers peers_;
     std::map<std::uint64_t, Forwarded> forwarded_;  // by ticket
     ConfigReissue reissue_{options_.corosync_conf, files_, peers_, log_};
+    AuthorRelay authors_{files_.authors(), peers_, options_.local, options_.record_authors};
     Inbox<Wakeup> wakeups_;
     std::future<void> thread_;
 };

@@ -1,6 +1,8 @@
 #include "cfs/daemon/history/history_requests.h"
 
 #include <algorithm>
+#include <ctime>
+#include <map>
 #include <span>
 #include <utility>
 
@@ -16,13 +18,16 @@ namespace history_requests {
 namespace {
 
 using file_history::Database;
+using file_history::kAfterAll;
 using file_history::Source;
 using file_history::StoredVersion;
 using file_history::Version;
 using totem::Unexpected;
 using Outcome = totem::Result<control::Reply, StoreError>;
 
-constexpr std::size_t kVersionBytes = 256;  // of a FileVersion's encoding without its paths
+constexpr std::size_t kVersionBytes = 256;  // of a FileVersion's encoding without its texts
+// For one page, which bounds the time for which the database is taken.
+constexpr std::uint64_t kRowsPerPage = 2048;
 
 std::string_view action_of(const Version& version) {
     namespace action = control::action;
@@ -47,6 +52,10 @@ EntryRef live_content(const TreeView& tree, const Version& version) {
     return state.exists && state.digest == version.after.digest ? entry : nullptr;
 }
 
+control::Author author_of(const StoredVersion& stored) {
+    return {stored.author.program, stored.author.login, stored.author.user, stored.author.task};
+}
+
 control::FileVersion listed(const TreeView& tree, const StoredVersion& stored,
                             const std::optional<StoredVersion>& previous) {
     const Version& version = stored.version;
@@ -67,13 +76,14 @@ control::FileVersion listed(const TreeView& tree, const StoredVersion& stored,
             .digest =
                 has_digest ? fmt::format("{:016x}", fmt::join(version.after.digest.words, "")) : "",
             .readable = stored.has_content || live_content(tree, version),
-            .previous = follows ? previous->version.number : 0};
+            .previous = follows ? previous->version.number : 0,
+            .author = author_of(stored)};
 }
 
 // The file as it is now, if no stored version describes that.
 Database::Result<std::optional<StoredVersion>> unrecorded(Database& database, const TreeView& tree,
                                                           const std::string& path) {
-    auto newest = database.before(path, Database::kAfterAll);
+    auto newest = database.before(path, kAfterAll);
     if (!newest) {
         return newest;
     }
@@ -82,30 +92,137 @@ Database::Result<std::optional<StoredVersion>> unrecorded(Database& database, co
     return recorded ? std::nullopt : std::optional(StoredVersion{found});
 }
 
+std::size_t bytes_of(const control::FileVersion& version) {
+    const control::Author& author = version.author;
+    return kVersionBytes + version.path.size() + version.other.size() + author.program.size() +
+           author.login.size() + author.user.size() + author.task.size();
+}
+
+bool is_within(const std::string& path, const std::string& directory) {
+    return path.starts_with(directory) &&
+           (path.size() == directory.size() || path[directory.size()] == '/');
+}
+
+// A directory lists only changes. A file or a guest also lists what they began with.
+bool is_wanted(const StoredVersion& stored, const control::Request& request) {
+    const Version& version = stored.version;
+    const bool named = version.path == request.path || request.filter.guest != 0;
+    return is_within(version.path, request.path) && (named || version.source != Source::kFound) &&
+           passes({.path = version.path, .time = version.time, .author = author_of(stored)},
+                  request.filter);
+}
+
 Outcome list(Database& database, const TreeView& tree, const control::Request& request,
-             const std::string& problem) {
-    const std::uint64_t count = control::kPageBytes / kVersionBytes + 1;  // more than a page holds
-    const std::uint64_t below = request.offset == 0 ? Database::kAfterAll : request.offset;
-    const auto stored = database.list(request.path, below, count);
+             control::HistoryPage page) {
+    const control::HistoryFilter& filter = request.filter;
+    const auto ids =
+        database.search({.path = request.path,
+                         .guest = filter.guest,
+                         .since = std::min(filter.since, kAfterAll),
+                         .until = filter.until == 0 ? kAfterAll : std::min(filter.until, kAfterAll),
+                         .below = request.offset == 0 ? kAfterAll : request.offset,
+                         .count = kRowsPerPage});
     const auto current = unrecorded(database, tree, request.path);
-    if (!stored || !current) {
-        return Unexpected{stored ? current.error() : stored.error()};
+    if (!ids || !current) {
+        return Unexpected{ids ? current.error() : ids.error()};
     }
-    control::Reply reply;
-    control::HistoryPage page{.problem = problem};
-    if (request.offset == 0 && *current) {
+    control::Reply reply{.next = ids->size() == kRowsPerPage ? ids->back() : 0};
+    if (request.offset == 0 && *current && is_wanted(**current, request)) {
         page.versions.push_back(listed(tree, **current, std::nullopt));
     }
     std::size_t bytes = 0;
-    for (const StoredVersion& each : *stored) {
-        const auto previous = database.before(each.version.path, each.version.id);
+    for (const std::uint64_t id : *ids) {
+        const auto stored = database.at(id);
+        if (stored && (!*stored || !is_wanted(**stored, request))) {
+            continue;
+        }
+        const auto previous = stored ? database.before((*stored)->version.path, id) : stored;
         if (!previous) {
             return Unexpected{previous.error()};
         }
-        page.versions.push_back(listed(tree, each, *previous));
-        bytes += kVersionBytes + each.version.path.size() + each.version.other.size();
+        bytes += bytes_of(page.versions.emplace_back(listed(tree, **stored, *previous)));
         if (bytes >= control::kPageBytes) {
-            reply.next = each.version.id;
+            reply.next = id;
+            break;
+        }
+    }
+    reply.data = control::encode(page);
+    return reply;
+}
+
+using Gaps = std::map<std::string, StoredVersion>;  // by path
+
+// A list by time lacks two kinds of row. One is the file as it was found after unrecorded changes.
+// The other was fetched from another node, and has an mtime that a rename does not move.
+std::optional<StoreError> add_inexact(Database& database, const control::Request& request,
+                                      Gaps& gaps) {
+    const auto ids = database.inexact_ids(std::min(request.filter.since, kAfterAll));
+    if (!ids) {
+        return ids.error();
+    }
+    for (const std::uint64_t id : *ids) {
+        const auto stored = database.at(id);
+        const auto newest =
+            stored && *stored ? database.before((*stored)->version.path, kAfterAll) : stored;
+        if (!newest) {
+            return newest.error();
+        }
+        if (!*newest || !is_within((*stored)->version.path, request.path)) {
+            continue;
+        }
+        const Version& version = (*stored)->version;
+        const bool in_time = version.time >= request.filter.since;
+        if (version.source == Source::kFound ? in_time : !in_time && (*newest)->version.id == id) {
+            gaps.emplace(version.path, **stored);
+        }
+    }
+    return std::nullopt;
+}
+
+// Files that were written while nothing was recorded.
+std::optional<StoreError> add_unrecorded(Database& database, const TreeView& tree,
+                                         const control::Request& request, Gaps& gaps) {
+    std::vector<std::string> paths;
+    tree.visit_entries(kRootInode, [&](const EntryRef& entry) {
+        if (entry->mtime >= request.filter.since && !entry->is_directory()) {
+            paths.push_back(tree.path_of(entry->inode));
+        }
+        return true;
+    });
+    for (const std::string& path : paths) {
+        if (file_history::is_ignored(path) || !is_within(path, request.path)) {
+            continue;
+        }
+        const auto current = unrecorded(database, tree, path);
+        if (!current) {
+            return current.error();
+        }
+        if (*current) {
+            gaps.emplace(path, **current);
+        }
+    }
+    return std::nullopt;
+}
+
+// The offset counts the versions of earlier pages.
+Outcome list_gaps(Database& database, const TreeView& tree, const control::Request& request) {
+    Gaps gaps;
+    auto failed = add_inexact(database, request, gaps);
+    failed = failed ? failed : add_unrecorded(database, tree, request, gaps);
+    const auto begins = database.begins(static_cast<std::uint64_t>(std::time(nullptr)));
+    if (failed || !begins) {
+        return Unexpected{failed ? *failed : begins.error()};
+    }
+    control::Reply reply;
+    control::HistoryPage page{.begins = *begins};
+    std::uint64_t count = 0;
+    std::size_t bytes = 0;
+    for (const auto& each : gaps) {
+        if (++count > request.offset) {
+            bytes += bytes_of(page.versions.emplace_back(listed(tree, each.second, std::nullopt)));
+        }
+        if (bytes >= control::kPageBytes) {
+            reply.next = count;
             break;
         }
     }
@@ -156,9 +273,12 @@ Outcome read(Database& database, const TreeView& tree, const control::Request& r
 totem::Result<control::Reply, StoreError> answer_from_history(file_history::Database& database,
                                                               const TreeView& tree,
                                                               const control::Request& request,
-                                                              const std::string& problem) {
+                                                              control::HistoryPage page) {
+    if (request.command == control::kHistoryGaps) {
+        return history_requests::list_gaps(database, tree, request);
+    }
     return request.command == control::kHistoryList
-               ? history_requests::list(database, tree, request, problem)
+               ? history_requests::list(database, tree, request, std::move(page))
                : history_requests::read(database, tree, request);
 }
 

@@ -21,7 +21,8 @@ constexpr std::chrono::seconds kHistoryRetry{5};
 constexpr std::uint64_t kHistoryQueueBytesMax = std::uint64_t{256} << 20U;
 // About the most by which a tree differs from the next: a path in each of its two indexes.
 constexpr std::uint64_t kTreeBytes = 8192;
-constexpr std::size_t kJoinedChangesMax = 250;  // so that the group thread never moves many
+constexpr std::size_t kJoinedChangesMax = 250;   // so that the group thread never moves many
+constexpr std::size_t kQueuedNotesMax = 250000;  // 12 MB, while the disk stalls
 constexpr std::uint64_t kBytesWorthReturning = std::uint64_t{4} << 20U;
 
 // At most a block is copied besides the bytes that came or went.
@@ -85,6 +86,17 @@ void HistoryThread::record(View view, std::vector<Changed> changed) {
     }
 }
 
+void HistoryThread::record_authors(std::vector<file_history::AuthorNote> notes) {
+    const std::lock_guard lock(queue_mutex_);
+    if (options_.retention.bytes == 0 || notes_.size() >= kQueuedNotesMax) {
+        return;
+    }
+    std::ranges::move(notes, std::back_inserter(notes_));
+    if (std::exchange(idle_, false)) {
+        wakeup_.notify_one();
+    }
+}
+
 control::Reply HistoryThread::answer(const control::Request& request) {
     if (options_.retention.bytes == 0) {
         return {"this cfsd keeps no history: it runs with --history-mib 0"};
@@ -94,7 +106,9 @@ control::Reply HistoryThread::answer(const control::Request& request) {
     if (!database_) {
         return {"there is no history: " + problem_};
     }
-    auto reply = answer_from_history(*database_, tracker_.tree(), request, problem_);
+    const bool due = attribution_.expects_notes(static_cast<std::uint64_t>(std::time(nullptr)));
+    auto reply = answer_from_history(*database_, tracker_.tree(), request,
+                                     {.problem = problem_, .authors_due = due});
     if (!reply && reply.error().kind == StoreErrorKind::kDamaged) {
         fail(reply.error());
     }
@@ -113,7 +127,7 @@ void HistoryThread::run() {
         }
         std::unique_lock lock(queue_mutex_);
         wakeup_.wait_for(lock, kHistoryInterval, [this] { return stopping_; });
-        idle_ = queue_.empty() && !after_overflow_;
+        idle_ = queue_.empty() && notes_.empty() && !after_overflow_;
         wakeup_.wait_for(lock, kHistoryIdleInterval, [this] { return stopping_ || !idle_; });
         idle_ = false;
         last = stopping_;
@@ -129,11 +143,12 @@ void HistoryThread::store_queued() {
     const auto now = static_cast<std::uint64_t>(std::time(nullptr));
     const std::uint64_t bytes = track_queued(now);
     auto changes = tracker_.take(now);
+    const auto authors = attribution_.match(changes, take_notes(), tracker_.tree().version(), now);
     if (!room) {
         set_problem("the disk of " + options_.path + " has less than " +
                     std::to_string(options_.free_bytes_min >> 20U) + " MiB free");
     } else if (database_) {
-        const auto failed = database_->store(changes, now);
+        const auto failed = database_->store(changes, authors, now);
         failed ? fail(*failed) : set_problem({});
     }
     // Otherwise the process would keep the size that it had in the disk's longest stall.
@@ -158,6 +173,11 @@ std::uint64_t HistoryThread::track_queued(std::uint64_t now) {
     return bytes;
 }
 
+std::vector<file_history::AuthorNote> HistoryThread::take_notes() {
+    const std::lock_guard lock(queue_mutex_);
+    return std::exchange(notes_, {});
+}
+
 bool HistoryThread::has_room() const {
     std::error_code error;
     const auto directory = std::filesystem::path(options_.path).parent_path();
@@ -172,6 +192,7 @@ void HistoryThread::open() {
         if (opened) {
             database_ = std::move(*opened);
             tracker_.restart_after(database_->last_id_at_open());
+            attribution_.forget_changes();
         } else {
             fail(opened.error());
         }

@@ -42,6 +42,8 @@ class HistoryThread {
     void start();
     // In the group thread, for each published tree.
     void record(View view, std::vector<Changed> changed);
+    // In any thread, before or after the changes that they concern.
+    void record_authors(std::vector<file_history::AuthorNote> notes);
     // In any thread: a request of cfs/control/history.h. The reply includes all that was recorded.
     [[nodiscard]] control::Reply answer(const control::Request& request);
     // Stores what is queued. False if that took longer.
@@ -58,6 +60,7 @@ class HistoryThread {
     void store_queued();
     // Passes the queue to the tracker, and returns its `queued_bytes_`.
     std::uint64_t track_queued(std::uint64_t now);
+    [[nodiscard]] std::vector<file_history::AuthorNote> take_notes();
     [[nodiscard]] bool has_room() const;
     void open();
     void fail(const StoreError& error);
@@ -68,6 +71,7 @@ class HistoryThread {
     std::mutex queue_mutex_;
     std::condition_variable wakeup_;
     std::vector<Publication> queue_;
+    std::vector<file_history::AuthorNote> notes_;
     std::uint64_t queued_bytes_ = 0;  // an estimate of the memory that the queue keeps alive
     View after_overflow_;             // the newest tree, if the queue does not reach it
     bool idle_ = false;               // the thread waits for the next change
@@ -75,6 +79,7 @@ class HistoryThread {
 
     std::mutex database_mutex_;  // for the following; taken before queue_mutex_
     file_history::Tracker tracker_;
+    file_history::Attribution attribution_;
     std::unique_ptr<file_history::Database> database_;  // null after a failure
     std::chrono::steady_clock::time_point open_at_{};
     std::string problem_;  // why nothing is recorded

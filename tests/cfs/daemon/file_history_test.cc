@@ -34,7 +34,7 @@ class FileHistory : public ::testing::Test {
         thread.reset();
         const auto warn = [this](const std::string& text) { warnings.push_back(text); };
         thread = std::make_unique<HistoryThread>(
-            HistoryThread::Options{database(), {86400, 1U << 20U}, warn, free_bytes_min}, tree());
+            HistoryThread::Options{database(), retention, warn, free_bytes_min}, tree());
     }
     HistoryThread::View tree() { return std::make_shared<const TreeView>(fs.state.snapshot()); }
 
@@ -44,6 +44,10 @@ class FileHistory : public ::testing::Test {
         const Outcome outcome = fs.state.apply(1, operation).outcome;
         EXPECT_EQ(outcome.error, Errno::kOk);
         watch.finish(fs.state.tree(), outcome.inode, changed);
+        if (!program.empty()) {
+            notes.push_back({{operation.id.node, outcome.version, operation.time, outcome.inode},
+                             std::make_shared<const Author>(Author{program, "root"})});
+        }
         if (!batching) {
             publish();
         }
@@ -73,9 +77,11 @@ class FileHistory : public ::testing::Test {
         run(Unlink{fs.place(path).first, fs.place(path).second});
     }
 
-    std::vector<control::FileVersion> versions(const std::string& path) {
+    std::vector<control::FileVersion> versions(const std::string& path,
+                                               const control::HistoryFilter& filter = {},
+                                               std::string_view command = control::kHistoryList) {
         std::vector<control::FileVersion> all;
-        control::Request request{.command = std::string(control::kHistoryList), .path = path};
+        control::Request request{.command = std::string(command), .path = path, .filter = filter};
         do {
             const control::Reply reply = thread->answer(request);
             EXPECT_EQ(reply.error, "");
@@ -98,6 +104,15 @@ class FileHistory : public ::testing::Test {
         }
         return lines;
     }
+    // "PATH PROGRAM", newest first.
+    Lines authors(const std::string& path = "", const control::HistoryFilter& filter = {}) {
+        Lines lines;
+        for (const control::FileVersion& each : versions(path, filter)) {
+            lines.push_back(each.path + ' ' + each.author.program);
+        }
+        return lines;
+    }
+    void send_notes() { thread->record_authors(std::exchange(notes, {})); }
     std::string bytes_on_disk() {
         std::string all;
         for (const auto& file : std::filesystem::directory_iterator(directory)) {
@@ -108,8 +123,11 @@ class FileHistory : public ::testing::Test {
     }
 
     std::string directory = ::testing::TempDir() + "history-XXXXXX";
+    Retention retention{86400, 1U << 20U};
     testing::Replica fs;
     bool batching = false;
+    std::string program;  // the author of the next operations; empty: they get no notes
+    std::vector<AuthorNote> notes;
     std::vector<Changed> changed;
     std::vector<std::weak_ptr<const TreeView>> published;
     Lines warnings;
@@ -294,6 +312,148 @@ TEST_F(FileHistory, AFullDiskLeavesAGapThatIsShown) {
     EXPECT_EQ(log("/f"), (Lines{"found /f third", "changed /f", "found /f first"}));
     EXPECT_EQ(versions("/f").front().previous, 0U);
     ASSERT_EQ(warnings.size(), 1U);
+}
+
+TEST_F(FileHistory, AnAuthorMayComeBeforeOrAfterItsChange) {
+    program = "late";
+    save("f", "second");
+    EXPECT_EQ(authors(), Lines{"/f "});
+    program = "early";
+    batching = true;
+    save("g", "new");
+    send_notes();
+    EXPECT_EQ(authors(), Lines{"/f late"});
+    publish();
+    EXPECT_EQ(authors(), (Lines{"/g early", "/f late"}));
+    restart();
+    EXPECT_EQ(authors("/f"), (Lines{"/f late", "/f "}));
+}
+
+TEST_F(FileHistory, AChangeHasTheAuthorOfItsContent) {
+    program = "rm";
+    remove("f");
+    send_notes();
+    EXPECT_EQ(authors(), Lines{"/f rm"});
+    program = "tar";
+    save("f", "second");
+    EXPECT_EQ(authors(), Lines{"/f "});
+    program = "chmod";
+    run(SetOwnerOnly{fs.inode("f"), true});
+    send_notes();
+    EXPECT_EQ(authors(), Lines{"/f tar"});
+    fs.time += 5;
+    run(SetOwnerOnly{fs.inode("f"), false});
+    send_notes();
+    EXPECT_EQ(authors(), (Lines{"/f chmod", "/f tar"}));
+}
+
+TEST_F(FileHistory, AnOperationWithoutEffectIsNobodysAuthor) {
+    run(Create{kRootInode, "g"});
+    program = "touch";
+    run(Create{kRootInode, "f"});
+    send_notes();
+    EXPECT_EQ(authors(), Lines{"/g "});
+}
+
+TEST_F(FileHistory, MergedChangesHaveTheAuthorOfTheLast) {
+    batching = true;
+    for (int i = 0; i < 150; ++i) {
+        program = std::to_string(i + 1);
+        save("f", std::string(static_cast<std::size_t>(i + 1), 'x'));
+    }
+    publish();
+    send_notes();
+    const auto all = versions("");
+    EXPECT_LT(all.size(), 150U);
+    for (const control::FileVersion& each : all) {
+        EXPECT_EQ(each.author.program, std::to_string(each.size));
+    }
+}
+
+TEST_F(FileHistory, AMovedDirectoryGivesItsFilesAnAuthorUnlessThatIsInDoubt) {
+    run(MakeDirectory{kRootInode, "a"});
+    run(MakeDirectory{kRootInode, "other"});
+    save("a/g", "guest");
+    program = "first";
+    rename("a", "b");
+    batching = true;
+    rename("b", "c");
+    program = "second";
+    rename("other", "another");
+    publish();
+    send_notes();
+    EXPECT_EQ(authors(), (Lines{"/c/g ", "/b/g ", "/b/g first", "/a/g first", "/a/g "}));
+}
+
+TEST_F(FileHistory, AGuestIsFoundOnEveryNodeThatItWasOn) {
+    for (const char* path : {"firewall", "nodes/a/lxc", "nodes/a-b/qemu-server", "nodes/a0/lxc"}) {
+        fs.mkdirs(path);
+    }
+    restart();
+    for (const char* path : {"nodes/a-", "nodes/a/lxc/100.conf", "nodes/a/lxc/1000.conf",
+                             "nodes/a/100.conf", "firewall/100.fw", "firewall/1100.fw"}) {
+        save(path, "x");
+    }
+    fs.time = 2000;
+    rename("nodes/a/lxc/100.conf", "nodes/a0/lxc/100.conf");
+    remove("nodes/a0/lxc/100.conf");
+    save("nodes/a-b/qemu-server/100.conf", "x");
+    EXPECT_EQ(authors("", {.guest = 100}),
+              (Lines{"/nodes/a-b/qemu-server/100.conf ", "/nodes/a0/lxc/100.conf ",
+                     "/nodes/a0/lxc/100.conf ", "/nodes/a/lxc/100.conf ", "/firewall/100.fw ",
+                     "/nodes/a/lxc/100.conf "}));
+    EXPECT_EQ(authors("/nodes/a", {.until = 1999, .guest = 100}), Lines{"/nodes/a/lxc/100.conf "});
+}
+
+// The clocks of the writers differ, so times do not ascend with the rows.
+TEST_F(FileHistory, EveryWayToSearchGivesTheSameRows) {
+    retention.bytes = 1U << 26U;
+    fs.mkdirs("few");
+    fs.mkdirs("many");
+    restart();
+    batching = true;
+    for (std::uint64_t i = 0; i < 23000; ++i) {
+        fs.time = 1000 + i * 7919 % 1000;
+        program = i % 5000 == 0 ? "rare" : "";
+        run(Create{fs.inode(i % 10 == 0 ? "few" : "many"), std::to_string(i)});
+        if (i % 1000 == 999) {
+            static_cast<void>(fs.state.take_batch());
+            publish();
+        }
+    }
+    send_notes();
+    EXPECT_EQ(versions("/few").size(), 2300U);
+    EXPECT_EQ(versions("/many", {.since = 1990}).size(), 9U * 23);
+    EXPECT_EQ(versions("/few", {.since = 1010, .until = 1999}).size(), 99U * 23);
+    EXPECT_EQ(versions("", {.since = 1, .by = "rare"}).size(), 5U);
+    EXPECT_EQ(versions("/many", {.since = 1, .by = "rare"}).size(), 0U);
+}
+
+TEST_F(FileHistory, GapsAreWhatAListByTimeLacks) {
+    const auto gaps = [this](std::uint64_t since) {
+        Lines lines;
+        for (const auto& each : versions("", {.since = since}, control::kHistoryGaps)) {
+            lines.push_back(each.action + ' ' + each.path);
+        }
+        return lines;
+    };
+    fs.time = 2000;
+    save("seen", "x");
+    EXPECT_EQ(gaps(1500), Lines{});
+    fs.put("unseen", "x");
+    fs.put("priv/lock/ignored", "x");
+    restart();
+    EXPECT_EQ(gaps(1500), Lines{"found /unseen"});
+    fs.time = 3000;
+    save("unseen", "y");
+    EXPECT_EQ(gaps(1500), Lines{"found /unseen"});
+    EXPECT_EQ(gaps(2500), Lines{});
+    const auto before = tree();
+    fs.time = 1000;
+    fs.put("fetched", "with an old mtime");
+    compare_trees(*before, fs.state.tree(), changed);
+    publish();
+    EXPECT_EQ(gaps(2500), Lines{"created /fetched"});
 }
 
 TEST(HistoryRetention, AgeCountsFromTheReplacement) {
