@@ -25,6 +25,7 @@ quorate_shell(pvecm_commands
     commands/sleep.cc sleep/preview.cc sleep/proxmox_notes.cc sleep/sleep_change.cc
     commands/report.cc report/archive.cc report/node_report.cc report/redaction.cc
     commands/history.cc history/file_history.cc history/undo.cc
+    history/diff_since.cc history/history_run.cc history/log.cc history/period.cc
     history/directory_revert.cc history/file_lock.cc history/removal_run.cc backup/file_listing.cc
     commands/explain.cc diagnosis/sources.cc diagnosis/views.cc diagnosis/watch.cc
     offline/journal.cc offline/node_check.cc offline/node_steps.cc offline/offline_change.cc

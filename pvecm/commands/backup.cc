@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <sstream>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -312,6 +313,7 @@ class Restoration {
 };
 
 int run_restore(Context& context, const Values& values) {
+    ::prctl(PR_SET_NAME, "pvecm restore");  // the program that the history shows
     const std::string& path = values.text("file");
     const auto backup = cfs::read_pmxcfs_database(path);
     if (std::error_code error; !backup && std::filesystem::path(path).filename() == "cfs.db" &&

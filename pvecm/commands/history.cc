@@ -4,19 +4,21 @@
 // wrong command line.
 #include <algorithm>
 #include <charconv>
+#include <ctime>
 #include <filesystem>
-#include <map>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <set>
+#include <sys/prctl.h>
 
 #include <boost/algorithm/hex.hpp>
 
 #include "pvecm/commands/all.h"
-#include "pvecm/conflict/comparison.h"
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/history/directory_revert.h"
 #include "pvecm/history/file_lock.h"
+#include "pvecm/history/history_run.h"
+#include "pvecm/history/period.h"
 #include "pvecm/history/undo.h"
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/tree_path.h"
@@ -28,54 +30,6 @@ namespace {
 
 namespace control = cfs::control;
 namespace fs = std::filesystem;
-using Json = nlohmann::ordered_json;
-
-constexpr std::uint32_t kDefaultLimit = 30;
-constexpr std::size_t kLinesPerFile = 5;  // in the log of a directory
-
-// PATH or PATH@N.
-struct Named {
-    std::string path;
-    std::optional<std::uint64_t> number;
-};
-
-struct Run {
-    Context& context;
-    const Values& values;
-    const Cfsd& cfsd;
-    const FilesStatus& status;
-    FileHistory history;
-    std::vector<Named> named;  // by the arguments
-
-    [[nodiscard]] int fail(const std::string& text, int exit_code = kRefused) const {
-        context.err << text << '\n';
-        return exit_code;
-    }
-    [[nodiscard]] int print(const std::string& text, const Json& json) const {
-        context.out << (values.flag("json") ? json_output(json) : text) << std::flush;
-        return context.out ? kDone : fail("cannot write the output");
-    }
-    [[nodiscard]] Json json_of(const FileVersion& version) const {
-        const Json node{{"id", version.node}, {"name", node_of(version)}};
-        return {{"path", version.path},
-                {"version", version.number},
-                {"time", version.time},
-                {"node", version.node != 0 ? node : Json()},
-                {"action", version.action},
-                {"other_path", version.other.empty() ? Json() : Json(version.other)},
-                {"changes", version.changes},
-                {"exact", version.exact},
-                {"exists", version.exists},
-                {"size", version.size},
-                {"owner_only", version.owner_only},
-                {"content_kept", version.readable}};
-    }
-    // Local mode writes as node 1, and reports this host's name under id 0.
-    [[nodiscard]] std::string node_of(const FileVersion& version) const {
-        const bool local = status.node == 0 && status.writable && version.node == 1;
-        return version.node == 0 ? "-" : name_of(status, local ? 0 : version.node);
-    }
-};
 
 // ---- the command line ---------------------------------------------------------------------------
 
@@ -106,6 +60,27 @@ std::optional<std::uint32_t> chosen_node(const Values& values, const FilesStatus
     return found == status.names.end() ? std::nullopt : std::optional(found->id);
 }
 
+totem::Result<control::HistoryFilter, std::string> filter_of(const Values& values) {
+    const std::string* by = values.find("by");
+    control::HistoryFilter filter{.guest = values.number("guest"), .by = by != nullptr ? *by : ""};
+    const std::time_t now = std::time(nullptr);
+    for (const std::string option : {"since", "until"}) {
+        const std::string* text = values.find(option);
+        const auto period = text != nullptr ? parse_period(*text, now) : Period{};
+        if (!period) {
+            return totem::Unexpected{'-' + option + ": '" + printable_path(values.text(option)) +
+                                     "' is no time. Examples: " + std::string(kTimeExamples)};
+        }
+        filter.since = option == "since" ? period->first : filter.since;
+        filter.until = option == "until" ? period->last : filter.until;
+    }
+    if (filter.until != 0 && filter.until < filter.since) {
+        return totem::Unexpected{"-until (" + file_time_text(filter.until) +
+                                 ") is before -since (" + file_time_text(filter.since) + ')'};
+    }
+    return filter;
+}
+
 // Reads at most `Most` paths, asks cfsd for its state, and runs `Body`.
 template <int (*Body)(Run&), std::size_t Most>
 int with_history(Context& context, const Values& values) {
@@ -121,6 +96,11 @@ int with_history(Context& context, const Values& values) {
     if (words.size() > Most) {
         return run.fail("too many arguments: '" + printable_path(words[Most]) + "'", kFailed);
     }
+    const auto filter = filter_of(values);
+    if (!filter) {
+        return run.fail(filter.error(), kFailed);
+    }
+    run.filter = *filter;
     if (!reply) {
         return run.fail(reply.error().text);
     }
@@ -140,113 +120,6 @@ int with_history(Context& context, const Values& values) {
         run.named.push_back({*path, typed.number});
     }
     return Body(run);
-}
-
-// ---- log ----------------------------------------------------------------------------------------
-
-// For each of `versions`, whether catching up undid it and a saved set still holds it.
-std::vector<bool> find_discarded(const Run& run, const std::vector<FileVersion>& versions) {
-    std::set<std::pair<std::string, std::string>> saved;  // path and digest
-    for (const control::SavedSet& set : run.status.saved) {
-        const auto files = run.cfsd.list(holder_of(run.status, set), set.id);
-        if (!files) {
-            run.context.err << "set " << set.id << ": " << files.error().text << '\n';
-            continue;
-        }
-        for (const control::File& file : *files) {
-            saved.emplace(file.path, file.digest);
-        }
-    }
-    std::vector<bool> discarded;
-    discarded.reserve(versions.size());
-    std::map<std::string, bool> caught_up;  // the next newer version of each path
-    for (const FileVersion& version : versions) {
-        discarded.push_back(std::exchange(caught_up[version.path], !version.exact) &&
-                            saved.contains({version.path, version.digest}));
-    }
-    return discarded;
-}
-
-std::string details_of(const FileVersion& version, bool discarded) {
-    std::string text;
-    const auto add = [&text](bool wanted, const std::string& detail) {
-        text += wanted ? (text.empty() ? "  (" : ", ") + detail : "";
-    };
-    add(version.exists, std::to_string(version.size) + (version.size == 1 ? " byte" : " bytes"));
-    add(version.owner_only, "root only");
-    add(!version.other.empty(), (version.exists ? "from " : "to ") + file_label(version.other));
-    add(version.changes > 1, std::to_string(version.changes) + " changes");
-    add(!version.exact && version.action != control::action::kFound, "by catching up");
-    add(discarded, "discarded: see pvecm conflict show");
-    add(version.exists && !version.readable, "content not kept");
-    return text.empty() ? text : text + ')';
-}
-
-std::string padded(std::string text, std::size_t width) {
-    text.resize(std::max(text.size(), width), ' ');
-    return text + "  ";
-}
-
-std::string log_lines(const Run& run, const std::vector<FileVersion>& versions,
-                      const std::vector<bool>& discarded) {
-    constexpr std::size_t kTimeWidth = 19;
-    std::size_t node_width = 0;
-    std::size_t action_width = 0;
-    for (const FileVersion& version : versions) {
-        node_width = std::max(node_width, run.node_of(version).size());
-        action_width = std::max(action_width, version.action.size());
-    }
-    std::string text;
-    for (std::size_t i = 0; i < versions.size(); ++i) {
-        const FileVersion& version = versions[i];
-        text += padded(version.time == 0 ? "-" : file_time_text(version.time), kTimeWidth) +
-                padded(printable_path(run.node_of(version)), node_width) +
-                padded(version.action, action_width) + version_label(version) +
-                details_of(version, discarded[i]) + '\n';
-    }
-    return text;
-}
-
-int log(Run& run) {
-    const Named named = run.named.empty() ? Named{} : run.named.front();
-    if (named.number) {
-        return run.fail("log takes a path without @N", kFailed);
-    }
-    const std::uint32_t limit = run.values.number("limit", kDefaultLimit);
-    const bool shorten = limit != 0 && !run.values.flag("json");
-    std::vector<FileVersion> versions;
-    std::map<std::string, std::size_t> lines;
-    bool more = false;
-    const auto problem = run.history.visit(named.path, [&](const FileVersion& version) {
-        const bool skip =
-            shorten && version.path != named.path && ++lines[version.path] > kLinesPerFile;
-        const bool full = limit != 0 && versions.size() == limit;
-        more = more || skip || full;
-        if (!skip && !full) {
-            versions.push_back(version);
-        }
-        return !full;
-    });
-    if (!problem) {
-        return run.fail(problem.error().text);
-    }
-    if (!problem->empty()) {
-        run.context.err << "Changes are not being recorded: " << *problem << '\n';
-    }
-    std::error_code error;
-    if (versions.empty() && !fs::exists(run.cfsd.mount() + named.path, error)) {
-        return run.fail(file_label(named.path) + " does not exist, and has no history");
-    }
-    Json json{{"changes", Json::array()}, {"more", more}};
-    const std::vector<bool> discarded = find_discarded(run, versions);
-    for (std::size_t i = 0; i < versions.size(); ++i) {
-        json["changes"].push_back(run.json_of(versions[i]));
-        json["changes"].back()["discarded"] = discarded[i];
-    }
-    return run.print(versions.empty() ? "No changes are recorded.\n"
-                                      : log_lines(run, versions, discarded) +
-                                            (more ? "There are more: -limit 0 shows all.\n" : ""),
-                     json);
 }
 
 // ---- show and diff ------------------------------------------------------------------------------
@@ -293,6 +166,12 @@ Cfsd::Result<FileContent> content_before(const Run& run, const FileVersion& vers
 }
 
 int diff(Run& run) {
+    if (run.filter.since != 0) {
+        return print_diff_since(run);
+    }
+    if (run.named.empty()) {
+        return run.fail("name a file, or a time as in: pvecm diff -since 2h", kFailed);
+    }
     const Named& first = run.named.front();
     const bool one = run.named.size() == 1;
     if (!one && run.values.flag("change")) {
@@ -407,6 +286,7 @@ int revert_path(Run& run) {
 }
 
 int revert(Run& run) {
+    ::prctl(PR_SET_NAME, "pvecm revert");  // the program that the history shows
     const int exit_code = revert_path(run);
     // The history has the public half of Proxmox's key for login tickets, and not the private one.
     std::error_code error;
@@ -426,19 +306,35 @@ std::vector<Command> table() {
     const Parameter change{"change", Format::kFlag, "Compare PATH@N with what it replaced."};
     const Parameter path{"path", Format::kText,
                          "A file in /etc/pve, or PATH@N for a version that pvecm log shows."};
+    const Parameter since{"since", Format::kText,
+                          "Only changes from this local time on: 2027-01-05, '2027-01-05 02:03', "
+                          "today, yesterday, or an age such as 30m, 2h or 3d."};
+    const Parameter until{"until", Format::kText,
+                          "Only changes up to this time. A date includes its whole day."};
+    const Parameter guest{"guest", Format::kInteger,
+                          "Only the configuration and firewall file of this guest, on any node.",
+                          1};
+    const Parameter by{"by", Format::kText,
+                       "Only the changes of this Proxmox user, login, program or type of task."};
+    const Parameter moment{
+        "since", Format::kText,
+        "Show all that differs from this local time: 2027-01-05, "
+        "'2027-01-05 02:03', today, yesterday, or an age such as 30m, 2h or 3d."};
     return {
         {"log",
-         "List the changes of a file, of a directory or of all /etc/pve, newest first.",
-         {.options = {limit, node, json}, .rest = "path"},
-         with_history<log, 1>},
+         "List the changes of a file, of a directory or of all /etc/pve, newest first, with "
+         "their authors.",
+         {.options = {since, until, guest, by, limit, node, json}, .rest = "path"},
+         with_history<print_log, 1>},
         {"show",
          "Print a version of a file.",
          {.arguments = {path}, .options = {node, json}},
          with_history<show, 1>},
         {"diff",
          "Show the last change of PATH, or compare PATH@N with the current file or with a "
-         "second version.",
-         {.arguments = {path}, .options = {change, node, json}, .rest = "second"},
+         "second path. With -since, compare a file, a directory or all /etc/pve with an earlier "
+         "time.",
+         {.options = {moment, change, node, json}, .rest = "path"},
          with_history<diff, 2>},
         {"revert",
          "Undo the last change of a file, or go back to PATH@N. For a directory, bring back "

@@ -33,6 +33,37 @@ Cfsd::Result<cfs::control::Reply> call_until_stored(const Cfsd& cfsd,
     }
 }
 
+enum class Authors : std::uint8_t { kNotNeeded, kAwaited };
+
+// Returns the last page that it has read.
+Cfsd::Result<cfs::control::HistoryPage> visit_pages(
+    const Cfsd& cfsd, cfs::control::Request request,
+    const std::function<bool(const FileVersion&)>& visit, Authors authors = Authors::kNotNeeded) {
+    while (true) {
+        const auto reply = call_until_stored(cfsd, request);
+        if (!reply) {
+            return totem::Unexpected{reply.error()};
+        }
+        auto page = cfs::control::decode_history_page(reply->data);
+        if (std::exchange(authors, Authors::kNotNeeded) == Authors::kAwaited && page &&
+            page->authors_due) {
+            std::this_thread::sleep_for(cfs::control::kAuthorsDelay);
+            continue;
+        }
+        if (!page || !std::ranges::all_of(page->versions, visit) || reply->next == 0) {
+            return page;
+        }
+        request.offset = reply->next;
+    }
+}
+
+Cfsd::Result<std::string> problem_in(const Cfsd::Result<cfs::control::HistoryPage>& page) {
+    if (!page) {
+        return totem::Unexpected{page.error()};
+    }
+    return page->problem;
+}
+
 }  // namespace
 
 std::string file_label(const std::string& path) {
@@ -57,22 +88,38 @@ std::string FileHistory::command(const std::string& verb, const std::string& pat
 
 FileHistory::Result<std::string> FileHistory::visit(
     const std::string& path, const std::function<bool(const FileVersion&)>& visit) const {
-    cfs::control::Request request{
-        .command = std::string(cfs::control::kHistoryList), .node = node_, .path = path};
-    while (true) {
-        const auto reply = call_until_stored(*cfsd_, request);
-        if (!reply) {
-            return totem::Unexpected{reply.error()};
-        }
-        const auto page = cfs::control::decode_history_page(reply->data);
-        if (!page) {
-            return totem::Unexpected{page.error()};
-        }
-        if (!std::ranges::all_of(page->versions, visit) || reply->next == 0) {
-            return page->problem;
-        }
-        request.offset = reply->next;
+    return problem_in(visit_pages(
+        *cfsd_, {.command = std::string(cfs::control::kHistoryList), .node = node_, .path = path},
+        visit));
+}
+
+FileHistory::Result<std::string> FileHistory::search(
+    const std::string& path, const cfs::control::HistoryFilter& filter,
+    const std::function<bool(const FileVersion&)>& visit) const {
+    const cfs::control::Request request{.command = std::string(cfs::control::kHistoryList),
+                                        .node = node_,
+                                        .path = path,
+                                        .filter = filter};
+    return problem_in(visit_pages(*cfsd_, request, visit, Authors::kAwaited));
+}
+
+FileHistory::Result<cfs::control::HistoryPage> FileHistory::gaps(const std::string& path,
+                                                                 std::uint64_t since) const {
+    std::vector<FileVersion> all;
+    const auto add = [&all](const FileVersion& version) {
+        all.push_back(version);
+        return true;
+    };
+    auto last = visit_pages(*cfsd_,
+                            {.command = std::string(cfs::control::kHistoryGaps),
+                             .node = node_,
+                             .path = path,
+                             .filter = {.since = since}},
+                            add);
+    if (last) {
+        last->versions = std::move(all);
     }
+    return last;
 }
 
 FileHistory::Result<FileVersion> FileHistory::find(const std::string& path,

@@ -25,8 +25,8 @@ NOISE = re.compile(r"/(cfs\.db|history\.db|totemd_records|ringid_|backup/partial
 WRITER = """for ((name = 0; ; name++)); do
         echo $name 2>/dev/null >%s/$name && echo $name >>/run/acknowledged; sleep 0.3
     done""" % WRITTEN
-POWER_OFF = """kill -KILL $(pgrep -x 'totemd|cfsd|pvecm|totemctl|corosync-q.*') 2>/dev/null || true
-    while pgrep -x -r D,R,S,T 'totemd|cfsd|pvecm|totemctl|corosync-q.*' >/dev/null; do sleep 0.02; done
+POWER_OFF = """kill -KILL $(pgrep -x 'totemd|cfsd|pvecm.*|totemctl|corosync-q.*') 2>/dev/null || true
+    while pgrep -x -r D,R,S,T 'totemd|cfsd|pvecm.*|totemctl|corosync-q.*' >/dev/null; do sleep 0.02; done
     umount -l /etc/pve 2>/dev/null || true
     rm -rf /run/{cfsd,totemd,corosync,pvecm,pve-cluster}* /dev/shm/* /var/log/corosync/*
     find %s -mindepth 1 -delete

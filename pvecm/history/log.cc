@@ -1,0 +1,188 @@
+// `pvecm log`. It prints while it reads, so that its memory does not grow with the history.
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "pvecm/conflict/comparison.h"
+#include "pvecm/history/history_run.h"
+
+namespace pvecm::history {
+
+namespace {
+
+constexpr std::uint32_t kDefaultLimit = 30;
+constexpr std::size_t kLinesPerFile = 5;  // in the log of a directory
+// So many lines are read before they are printed, to find the widths of their columns.
+constexpr std::size_t kAlignedLines = 1000;
+
+// Tells the versions that catching up has undone, and that a saved set still holds.
+class DiscardedVersions {
+  public:
+    explicit DiscardedVersions(const Run& run) {
+        for (const cfs::control::SavedSet& set : run.status.saved) {
+            const auto files = run.cfsd.list(holder_of(run.status, set), set.id);
+            if (!files) {
+                run.context.err << "set " << set.id << ": " << files.error().text << '\n';
+                continue;
+            }
+            for (const cfs::control::File& file : *files) {
+                saved_[file.path].digests.insert(file.digest);
+            }
+        }
+    }
+
+    [[nodiscard]] bool may_be_any() const { return !saved_.empty(); }
+
+    // Takes all versions of a file, newest first.
+    [[nodiscard]] bool is_discarded(const FileVersion& version) {
+        const auto file = saved_.find(version.path);
+        return file != saved_.end() && std::exchange(file->second.caught_up, !version.exact) &&
+               file->second.digests.contains(version.digest);
+    }
+
+  private:
+    struct SavedPath {
+        std::set<std::string> digests;
+        bool caught_up = false;  // the next newer version
+    };
+
+    std::map<std::string, SavedPath> saved_;
+};
+
+std::string details_of(const FileVersion& version, bool discarded) {
+    std::string text;
+    const auto add = [&text](bool wanted, const std::string& detail) {
+        text += wanted ? (text.empty() ? "  (" : ", ") + detail : "";
+    };
+    const bool found = version.action == cfs::control::action::kFound;
+    add(version.exists, std::to_string(version.size) + (version.size == 1 ? " byte" : " bytes"));
+    add(version.owner_only, "root only");
+    add(!version.other.empty(), (version.exists ? "from " : "to ") + file_label(version.other));
+    add(version.changes > 1, std::to_string(version.changes) + " changes");
+    add(!version.exact && !found, "by catching up");
+    add(discarded, "discarded: see pvecm conflict show");
+    add(version.exists && !version.readable, "content not kept");
+    return (text.empty() ? text : text + ')') +
+           (found ? "" : "  by " + author_text(version.author));
+}
+
+std::string padded(std::string text, std::size_t width) {
+    text.resize(std::max(text.size(), width), ' ');
+    return text + "  ";
+}
+
+class LogOutput {
+  public:
+    explicit LogOutput(const Run& run) : run_(&run), json_(run.values.flag("json")) {}
+
+    [[nodiscard]] std::size_t count() const { return printed_ + held_.size(); }
+
+    void add(const FileVersion& version, bool discarded) {
+        held_.emplace_back(version, discarded);
+        node_width_ = std::max(node_width_, run_->node_of(version).size());
+        action_width_ = std::max(action_width_, version.action.size());
+        if (held_.size() == kAlignedLines) {
+            print_held();
+        }
+    }
+
+    void finish(bool more) {
+        print_held();
+        std::ostream& out = run_->context.out;
+        if (json_) {
+            out << (printed_ == 0 ? "{\n  \"changes\": []" : "\n  ]")
+                << ",\n  \"more\": " << (more ? "true" : "false") << "\n}\n";
+        } else if (printed_ == 0) {
+            const bool all = run_->filter == cfs::control::HistoryFilter{};
+            out << (all ? "No changes are recorded.\n" : "No such changes are recorded.\n");
+        } else if (more) {
+            out << "There are more: -limit 0 shows all.\n";
+        }
+    }
+
+  private:
+    void print_held() {
+        for (const auto& [version, discarded] : held_) {
+            run_->context.out << (json_ ? element(version, discarded) : line(version, discarded));
+            printed_ += 1;
+        }
+        held_.clear();
+    }
+
+    [[nodiscard]] std::string line(const FileVersion& version, bool discarded) const {
+        constexpr std::size_t kTimeWidth = 19;
+        return padded(version.time == 0 ? "-" : file_time_text(version.time), kTimeWidth) +
+               padded(printable_path(run_->node_of(version)), node_width_) +
+               padded(version.action, action_width_) + version_label(version) +
+               details_of(version, discarded) + '\n';
+    }
+
+    // With all that comes before it, indented as if the whole list were printed at once.
+    [[nodiscard]] std::string element(const FileVersion& version, bool discarded) const {
+        Json json = run_->json_of(version);
+        json["discarded"] = discarded;
+        std::string own = json_output(json);
+        own.pop_back();
+        std::string text = printed_ == 0 ? "{\n  \"changes\": [\n    " : ",\n    ";
+        for (const char each : own) {
+            text.append(1, each).append(each == '\n' ? 4 : 0, ' ');
+        }
+        return text;
+    }
+
+    const Run* run_;
+    bool json_;
+    std::vector<std::pair<FileVersion, bool>> held_;  // and whether it was discarded
+    std::size_t printed_ = 0;
+    std::size_t node_width_ = 0;
+    std::size_t action_width_ = 0;
+};
+
+}  // namespace
+
+int print_log(Run& run) {
+    const Named named = run.named.empty() ? Named{} : run.named.front();
+    if (named.number) {
+        return run.fail("log takes a path without @N", kFailed);
+    }
+    const std::uint32_t limit = run.values.number("limit", kDefaultLimit);
+    const bool shorten = limit != 0 && !run.values.flag("json") && run.filter.guest == 0;
+    DiscardedVersions undone(run);
+    LogOutput output(run);
+    std::map<std::string, std::size_t> lines;
+    bool more = false;
+    const auto take = [&](const FileVersion& version) {
+        const bool discarded = undone.is_discarded(version);
+        if (!passes(version, run.filter)) {
+            return true;
+        }
+        const bool skip =
+            shorten && version.path != named.path && ++lines[version.path] > kLinesPerFile;
+        const bool full = limit != 0 && output.count() == limit;
+        more = more || skip || full;
+        if (!skip && !full) {
+            output.add(version, discarded);
+        }
+        return !full && run.context.out.good();
+    };
+    // The version that undid a change has another time and author, and must be seen too.
+    const auto problem = run.history.search(
+        named.path,
+        undone.may_be_any() ? cfs::control::HistoryFilter{.guest = run.filter.guest} : run.filter,
+        take);
+    if (!problem) {
+        return run.fail(problem.error().text);
+    }
+    if (!problem->empty()) {
+        run.context.err << "Changes are not being recorded: " << *problem << '\n';
+    }
+    if (const int status = output.count() == 0 ? run.check_known(named.path) : kDone;
+        status != kDone) {
+        return status;
+    }
+    output.finish(more);
+    return run.end_output();
+}
+
+}  // namespace pvecm::history
