@@ -80,6 +80,17 @@ class ConfiguredVotes {
                ((large || runs_restored_file(older, newer)) && votes_moved(own, theirs) > 1) ||
                is_last_beside_removed(a, b) || is_last_beside_removed(b, a);
     }
+    // Each member announces the votes of its own file, and they take another file one by one.
+    [[nodiscard]] bool allow_two_sides(const QuorumView& ring, std::uint32_t other) const {
+        for (std::uint32_t member = 0; member < configs_.size(); ++member) {
+            const NodeMask self = mask_of(member) & ring.members;
+            if (of(member).votes_of(self) > of(ring.where.node).votes_of(self) &&
+                allow_two_sides(member, other)) {
+                return true;
+            }
+        }
+        return allow_two_sides(ring.where.node, other);
+    }
 
   private:
     // Such a node has taken back its part in the later edits. K9 says when it may gain quorum.

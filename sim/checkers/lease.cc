@@ -57,7 +57,7 @@ void Lease::on(const QuorumInput& event) {
 }
 
 const char* Lease::cause_of_two_sides(const QuorumView& view, std::uint32_t other) const {
-    if (votes_.allow_two_sides(view.where.node, other)) {
+    if (votes_.allow_two_sides(view, other)) {
         return "files with other votes";
     }
     if (known_.falls_short(view.where.node)) {

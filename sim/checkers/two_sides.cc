@@ -73,23 +73,9 @@ const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
     if (has_missed_device_removal(node, other) || has_missed_device_removal(other, node)) {
         return "a half that has missed the removal of the device";
     }
-    return has_member_with_other_votes(node, other) ? "files with other votes" : nullptr;
-}
-
-// Each member announces the votes of its own file, and they take another file one by one.
-bool TwoSides::has_member_with_other_votes(std::uint32_t node, std::uint32_t other) const {
-    const auto keeps_own_votes = [this](std::uint32_t ring, std::uint32_t beside) {
-        for (std::uint32_t member = 0; member < nodes_.size(); ++member) {
-            const NodeMask self = mask_of(member) & nodes_[ring].members;
-            if (votes_.of(member).votes_of(self) > votes_.of(ring).votes_of(self) &&
-                votes_.allow_two_sides(member, beside)) {
-                return true;
-            }
-        }
-        return false;
-    };
-    return votes_.allow_two_sides(node, other) || keeps_own_votes(node, other) ||
-           keeps_own_votes(other, node);
+    const bool other_votes = votes_.allow_two_sides(nodes_[node], other) ||
+                             votes_.allow_two_sides(nodes_[other], node);
+    return other_votes ? "files with other votes" : nullptr;
 }
 
 void TwoSides::check_known_votes(const QuorumView& view) {

@@ -54,7 +54,6 @@ class TwoSides : public Checker {
     [[nodiscard]] bool counts(std::uint32_t node) const;
     // Its ring is a half with the device. The later file of `other` has none, and gives it less.
     [[nodiscard]] bool has_missed_device_removal(std::uint32_t node, std::uint32_t other) const;
-    [[nodiscard]] bool has_member_with_other_votes(std::uint32_t node, std::uint32_t other) const;
     // Why both may be quorate in different rings, or null.
     [[nodiscard]] const char* excuse(std::uint32_t node, std::uint32_t other) const;
 
