@@ -6,10 +6,6 @@ endif()
 include(GNUInstallDirs)
 
 set(QUORATE_UNIT_DIR lib/systemd/system CACHE PATH "Where systemd's units go, below the prefix")
-foreach(unit totemd cfsd cfsd-backlog wait-quorum quorate-notify quorate-wake)
-    configure_file(packaging/systemd/${unit}.service.in packaging/${unit}.service @ONLY)
-    install(FILES ${CMAKE_BINARY_DIR}/packaging/${unit}.service DESTINATION ${QUORATE_UNIT_DIR})
-endforeach()
 install(FILES packaging/systemd/quorum.target packaging/systemd/quorate-suspend.service
     DESTINATION ${QUORATE_UNIT_DIR})
 install(FILES packaging/systemd/before-ring.conf DESTINATION ${QUORATE_UNIT_DIR}/cfsd.service.d)
@@ -32,9 +28,11 @@ install(FILES packaging/man/totemd.8 packaging/man/pvecm.8 packaging/man/cfsd.8 
 install(FILES packaging/man/totem-sim.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1)
 install(DIRECTORY sim/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/quorate)
 install(CODE "set(QUORATE_SBINDIR ${CMAKE_INSTALL_SBINDIR})
+set(QUORATE_BINDIR ${CMAKE_INSTALL_BINDIR})
 set(QUORATE_LIBEXECDIR ${CMAKE_INSTALL_LIBEXECDIR})
 set(QUORATE_UNIT_DIR ${QUORATE_UNIT_DIR})
 set(QUORATE_MANDIR ${CMAKE_INSTALL_MANDIR})")
+install(SCRIPT cmake/units.cmake)
 install(SCRIPT cmake/tool_links.cmake)
 
 add_custom_target(uninstall
