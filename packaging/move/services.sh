@@ -62,3 +62,30 @@ start_ha_everywhere() {
     everywhere step start_ha || die "HA does not start on ${failed[*]}."
     ha_is_stopped=no
 }
+
+# After a failure.
+say_how_ha_starts() {
+    [[ $command != check ]] && { any ha_runs yes || any ha_stopped yes; } || return 0
+    local node units line lines=() verb='may be' options='' back=to-cfsd
+    read_facts 2>/dev/null
+    for node in "${nodes[@]}"; do
+        if [[ " ${failed[*]} " == *" $node "* ]]; then
+            lines+=("  on $node, unless it has booted since: systemctl start pve-cluster pve-ha-crm pve-ha-lrm")
+        elif units=$(on "$node" units_that_start_ha 2>/dev/null) && [[ $units ]]; then
+            lines+=("  on $node: systemctl start $units") verb='is still'
+        fi
+    done
+    ((${#lines[@]})) || return 0
+    conclude "quorate-move: HA $verb stopped. It starts again when a run of this command succeeds."
+    if files_are_mixed && [[ $only_this == no ]]; then
+        [[ $command == @(back|to-pmxcfs) ]] || back=to-pmxcfs
+        ((${#absent[@]} == 0)) || options=$(printf ' --without %q' "${absent[@]}")
+        conclude "HA must not run while some nodes have cfsd and others pmxcfs. To undo the change and start HA, run" \
+            "here: quorate-move $back$options"
+        return
+    fi
+    conclude "To start it by hand, wait until corosync-quorumtool shows ${nodes[*]} with quorum. Then run:"
+    for line in "${lines[@]}"; do
+        conclude "$line"
+    done
+}

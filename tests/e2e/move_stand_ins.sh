@@ -53,7 +53,8 @@ du() { echo '1 total'; }
 journalctl() { if [[ $* == *short-unix* ]]; then echo '1.0 (the journal)'; else echo '(the journal)'; fi; }
 systemd-analyze() { :; }
 chattr() { :; }
-mountpoint() { false; }
+unshare() { :; }
+mountpoint() { [[ ! -e $lab_own/bare ]]; } # with that file, all in /etc/pve was written to the bare directory
 
 # A note shows with its text.
 sync() {
@@ -75,7 +76,7 @@ setsid() { "${@:2}"; }
 ssh() {
     local node=${*: -2:1}
     node=${node#root@} node=${node/10.0.0./node}
-    [[ -e /lab/$node/off ]] || { /lab/chroot "/nodes/$node" bash -c "${*: -1}" && return; }
+    [[ -e /lab/$node/off ]] || { /lab/chroot "/nodes/$node" bash -c "${*: -1}" && return 0; }
     local status=$?
     [[ -e /lab/$node/off ]] || return $status
     cat >/dev/null

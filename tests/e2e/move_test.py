@@ -87,6 +87,31 @@ class Move(move_cluster.MoveTest):
         self.assertEqual(lab.shell(3, "cat /etc/pve/new; pvecm; dpkg-divert --list 'quorate*'"), "new\ntheirs\n")
         self.assertEqual(lab.shell(3, "find /etc/systemd/system -name 'cfsd*' -o -name '*~'"), "")
 
+    def test_the_way_back_while_a_script_writes(self):
+        lab = self.proxmox_with_ha(2)
+        self.move(self.unpack("quorate") + " --cfsd")
+        # On node2 the directory is not immutable, as on a filesystem without that flag.
+        lab.shell(2, "unshare --mount sh -c 'umount --lazy /etc/pve; chattr -i /etc/pve' || true")
+        for node in lab.nodes():
+            lab.write(node, "/root/writer", "while sleep 0.01; do date >/etc/pve/mark; done 2>/dev/null")
+            lab.shell(node, "systemd-run sh /root/writer")
+        said = self.move("quorate-move back")
+        self.assertEqual(self.serving(), ["pmxcfs"] * 2)
+        self.assert_ha_runs()
+        lab.shell(2, "test -e %s/mark" % re.search(r"node2: files were written .* now in (\S+)", said)[1])
+        for node in lab.nodes():
+            lab.shell(node, "systemctl stop 'pve-ha-*' 'run-*.service'")
+        lab.shell(1, "systemctl stop pve-cluster; touch /etc/pve/no-longer-immutable")
+
+    def test_a_way_back_that_fails_ends_with_the_command_that_starts_ha(self):
+        lab = self.proxmox_with_ha(2)
+        self.move(self.unpack("quorate") + " --cfsd")
+        lab.shell(2, "chmod -x /usr/bin/pmxcfs.distrib")
+        said = self.move("quorate-move back", status=1)
+        self.move(re.search(r"run here: (.*)\n\Z", said)[1])
+        self.assertEqual(self.serving(), ["cfsd"] * 2)
+        self.assert_ha_runs()
+
     def test_a_node_that_missed_the_move_follows_while_ha_runs(self):
         lab = self.cluster_of_corosync(3, proxmox=[1, 2, 3])
         lab.shell(3, "systemctl stop pve-cluster corosync")

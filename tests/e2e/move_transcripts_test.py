@@ -114,6 +114,26 @@ class Transcripts(unittest.TestCase):
         self.fail_each_call("One node", lambda: self.back(count=1))
         self.compare()
 
+    def test_a_way_back_that_fails_leaves_ha_running_or_names_the_commands(self):
+        calls = enumerate(filter(CALL.match, self.lab.run(self.back(device=False))), 1)
+        for number in [number for number, call in calls if re.search(r"node2\$ (systemctl st|cfsd|apt-get)", call)]:
+            lines = self.lab.run(self.back(device=False), fail=number)
+            said = "\n".join(lines)
+            for node, state in zip(self.lab.nodes, lines[-2:]):
+                running = re.search("runs ([^;]*)", state)[1].split()
+                if idle := " ".join(unit for unit in ("pve-ha-crm", "pve-ha-lrm") if unit not in running):
+                    self.assertRegex(said, r"(run here: quorate-move to-cfsd|on %s: systemctl start (pve-cluster )?%s"
+                                           r"(\n  on .*)?)\n=> exit status 1" % (node, idle))
+
+    def test_files_in_the_bare_directory_are_saved_before_pmxcfs_starts(self):
+        self.back(count=1)
+        move_lab.write(self.lab.shared / "node1/bare")
+        said = "\n".join(self.lab.run("quorate-move to-pmxcfs", event="! lab_at 'node1$ systemctl start pve-cluster' "
+                                                                      "|| mkdir /etc/pve"))
+        self.assertIn("=> exit status 0", said)
+        saved = re.search("They are now in /(var/lib/pve-cluster/backup/stray-files-.*)", said)[1]
+        self.assertEqual((self.lab.roots["node1"] / saved / "ha/resources.cfg").read_text(), "vm: 100\n")
+
     def test_rollback(self):
         self.fail_each_call("The new totemd gets no link", lambda: self.install("quorate 1+linkless", count=1),
                             after="systemctl start corosync")

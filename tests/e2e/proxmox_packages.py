@@ -23,7 +23,10 @@ rows = {row[0]: row for row in sqlite3.connect("/var/lib/pve-cluster/config.db")
     "SELECT inode, parent, type, name, data FROM tree WHERE inode > 0")}
 def path(inode):
     return path(rows[inode][1]) + "/" + rows[inode][3] if inode else "/etc/pve"
-subprocess.check_call("mount --mkdir -t tmpfs -o mode=755 pmxcfs /etc/pve".split())
+os.makedirs("/etc/pve", exist_ok=True)
+if os.listdir("/etc/pve"):
+    raise SystemExit("fuse: mountpoint is not empty")
+subprocess.check_call("mount -t tmpfs -o mode=755 pmxcfs /etc/pve".split())
 for inode, _, kind, _, data in rows.values():
     os.makedirs(path(inode) if kind == 4 else os.path.dirname(path(inode)), exist_ok=True)
     if kind == 8:

@@ -9,9 +9,36 @@ restart_proxmox() {
     done
 }
 
+has_stray_files() { ! mountpoint -q /etc/pve && [[ $(ls -A /etc/pve 2>/dev/null) ]]; }
+
+# pmxcfs mounts only on an empty directory. One that cfsd has made immutable stays empty. Any other goes away, with
+# what programs have written there, and pmxcfs makes a new one just before it mounts.
+clear_mount_point() {
+    [[ -d /etc/pve ]] && ! mountpoint -q /etc/pve || return 0
+    has_stray_files || [[ $(lsattr -d /etc/pve 2>/dev/null) != *i*\ /etc/pve ]] || return 0
+    local aside backup=/var/lib/pve-cluster/backup
+    unlock_mount_point
+    aside=$(mktemp -d "/etc/stray-files-$(date -u +%Y%m%dT%H%M%SZ)-XXX") && mv -T /etc/pve "$aside" || return
+    ! rmdir "$aside" 2>/dev/null || return 0
+    chmod 700 "$aside"
+    ! { (umask 077 && mkdir -p $backup) && mv "$aside" $backup; } || aside=$backup/${aside##*/}
+    echo "files were written to /etc/pve while it was not mounted. They are now in $aside"
+}
+
+start_pmxcfs() {
+    local tries=10
+    until clear_mount_point && systemctl start pve-cluster; do
+        ((--tries)) && has_stray_files || return 1
+        systemctl stop pve-cluster # or systemd would try again by itself
+        systemctl reset-failed pve-cluster 2>/dev/null
+    done
+    # Only a namespace without pmxcfs's mount shows the directory below it.
+    unshare --mount sh -c 'umount --lazy /etc/pve && chattr -i /etc/pve' 2>/dev/null || true
+}
+
 serve_with_pmxcfs() {
     systemctl reset-failed cfsd 2>/dev/null # it counts as failed if its stop took too long
-    keep_pmxcfs && unlock_mount_point && systemctl daemon-reload && systemctl start pve-cluster
+    keep_pmxcfs && systemctl daemon-reload && start_pmxcfs
 }
 # This also starts the ring daemon, which a cluster of cfsd may have stopped because of pmxcfs.
 serve_with_cfsd() {
@@ -83,7 +110,7 @@ switch_to_cfsd() { # switch_to_cfsd SAVES_OWN_FILES --import-pmxcfs|--ignore-pmx
     return 1
 }
 switch_to_pmxcfs() {
-    ! pmxcfs_is_kept || { systemctl start pve-cluster; return; }
+    ! pmxcfs_is_kept || { start_pmxcfs; return; }
     echo "changing to pmxcfs"
     systemctl stop cfsd && cfsd --export-pmxcfs /var/lib/pve-cluster/config.db && serve_with_pmxcfs &&
         restart_proxmox && return

@@ -49,6 +49,16 @@ start_ha() {
     start_units pve-ha-crm pve-ha-lrm
 }
 
+# Prints those of HA's units that this command has stopped and that do not run, after the one that they need.
+units_that_start_ha() {
+    local unit units=()
+    for unit in pve-ha-crm pve-ha-lrm; do
+        [[ ! -e $state/stopped.$unit ]] || runs $unit || units+=("$unit")
+    done
+    ((${#units[@]} == 0)) || runs cfsd pve-cluster || units=(pve-cluster "${units[@]}")
+    echo "${units[*]}"
+}
+
 # The restarts are planned. A transient unit starts the notifier again when this command has ended or was killed.
 pause_notifier() {
     runs quorate-notify || return 0
