@@ -7,9 +7,11 @@
 #include "pvecm/change/device_repair.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
+#include "pvecm/guests/text.h"
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/rename/mentions.h"
+#include "pvecm/rename/node_files.h"
 #include "pvecm/rename/places.h"
 #include "totem/config/device.h"
 
@@ -28,8 +30,12 @@ bool wants_directory_removed(Context& context, const Values& values, const std::
         return values.flag("purge");
     }
     const std::size_t files = count_node_files(context, name);
-    const std::string what = node_directory(context, name).string() + " with its " +
-                             std::to_string(files) + (files == 1 ? " file" : " files");
+    std::string what = node_directory(context, name).string() + " with its " +
+                       std::to_string(files) + (files == 1 ? " file" : " files");
+    if (const guests::Lines ids = renaming::guests_of_node(context, name); !ids.empty()) {
+        what += std::string(", including the configuration of the ") +
+                (ids.size() == 1 ? "guest " : "guests ") + guests::joined(ids);
+    }
     const auto answer = values.flag("yes") ? dialog::Answer::kNone
                                            : dialog::ask(context, {"Also delete " + what + '?'});
     if (answer == dialog::Answer::kNone && files != 0) {

@@ -1,9 +1,12 @@
 // `pvecm rename NEW` gives this node a new name. It keeps its id, addresses, votes and guests.
+#include <algorithm>
 #include <ostream>
 
 #include "pvecm/commands/all.h"
 #include "pvecm/local_lock.h"
+#include "pvecm/printable_lines.h"
 #include "pvecm/rename/mentions.h"
+#include "pvecm/rename/node_files.h"
 #include "pvecm/rename/refusals.h"
 #include "pvecm/rename/steps.h"
 #include "pvecm/system/run_program.h"
@@ -26,6 +29,22 @@ Error offer_reboot(Context& context, const Values& values) {
     return done ? Error{} : done.error();
 }
 
+// A line for each directory with files that is of no node.
+std::string commands_for_left_files(const Context& context, const Request& request) {
+    std::string text;
+    for (const std::string& name : other_nodes_with_files(context, request.to)) {
+        const auto has_name = [&name](const totem::config::NodeConfig& node) {
+            return node.name.empty() || short_name(node.name) == name;
+        };
+        if (!request.file || std::ranges::none_of(request.file->config.nodes, has_name)) {
+            text += '\n' + membership::node_directory(context, name).string() +
+                    " has files. If that was this node's name, run: pvecm rename " + request.to +
+                    " -from " + name;
+        }
+    }
+    return text;
+}
+
 Error report_no_steps(Context& context, const Values& values, const Request& request) {
     if (request.from.empty() &&
         (!request.stored.staged.empty() || !request.boots_with_new_name())) {
@@ -36,6 +55,11 @@ Error report_no_steps(Context& context, const Values& values, const Request& req
                ". Give the name to replace: pvecm rename " + request.to + " -from " +
                (other.empty() || other == request.to ? "OLD" : totem::shell_word(other));
     }
+    // In a cluster, such a directory is more often that of a removed node.
+    const std::string left = request.from.empty() ? commands_for_left_files(context, request) : "";
+    if (!left.empty() && !request.file) {
+        return "this host is already named " + request.to + ", but nothing was moved." + left;
+    }
     context.out << "This node is already named " << request.to << '.';
     if (request.host != request.to) {
         context.out << '\n';
@@ -43,7 +67,7 @@ Error report_no_steps(Context& context, const Values& values, const Request& req
     }
     context.out << (request.from_is_given ? " Nothing is left under the name " + request.from + '.'
                                           : " If files remain under its old name, add -from OLD.")
-                << '\n';
+                << left << '\n';
     return std::nullopt;
 }
 
@@ -61,14 +85,15 @@ Error rename_node(Context& context, const Values& values) {
         return error;
     }
     const std::string preview = preview_text(context, *request);
-    context.out << preview << std::flush;
-    const dialog::Question question{"Rename " + request->from + " to " + request->to + '?'};
+    const std::string old_name = totem::printable_text(request->from);
+    context.out << printable_lines(preview) << std::flush;
+    const dialog::Question question{"Rename " + old_name + " to " + request->to + '?'};
     Error error = values.flag("yes") ? std::nullopt : dialog::refusal(context, question);
     error = error ? error : carry_out_rename(context, *request, preview);
     if (error) {
         return error;
     }
-    context.out << "Renamed " << request->from << " to " << request->to << ".\n"
+    context.out << "Renamed " << old_name << " to " << request->to << ".\n"
                 << mentions_text("These lines still have the old name. Change them if you wish:",
                                  find_mentions(context, request->from))
                 << "DNS, the other hosts' /etc/hosts and custom certificates are unchanged.\n";

@@ -16,6 +16,7 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/config_change.h"
 #include "pvecm/membership/node_directory.h"
+#include "pvecm/printable_lines.h"
 #include "pvecm/remote/node_login.h"
 #include "pvecm/report/archive.h"
 #include "totem/config/load.h"
@@ -35,6 +36,7 @@ struct Peer {
 
 // Names from corosync.conf and from other nodes become names in the archive.
 std::string file_name_of(std::string name) {
+    name = totem::printable_text(name);
     std::ranges::replace(name, '/', '_');
     return name.empty() || name.starts_with('.') ? '_' + name : name;
 }
@@ -120,7 +122,7 @@ class Collection {
     }
 
     void note(const std::string& subject, const std::string& text) {
-        const std::string line = subject + ": " + text + '\n';
+        const std::string line = printable_lines(subject + ": " + text + '\n');
         context_->out << line << std::flush;
         summary_ += line;
     }
@@ -163,7 +165,8 @@ membership::Error write_report(Context& context, const Values& values) {
     if (auto error = write_archive(path, collection.take_files())) {
         return error;
     }
-    context.out << "Wrote " << path << ". It has host names, addresses and logs, but no keys.\n";
+    context.out << "Wrote " << totem::printable_text(path)
+                << ". It has host names, addresses and logs, but no keys.\n";
     return std::nullopt;
 }
 

@@ -5,6 +5,7 @@
 #include <system_error>
 
 #include "pvecm/cfsd.h"
+#include "pvecm/printable_lines.h"
 #include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
 #include "totemctl/health/stored_names.h"
@@ -15,7 +16,7 @@ namespace fs = std::filesystem;
 
 int exit_status(Context& context, const Error& error) {
     if (error) {
-        context.err << *error << '\n';
+        context.err << printable_lines(*error) << '\n';
     }
     return error ? kFailed : kDone;
 }

@@ -1,5 +1,6 @@
 #include "pvecm/rename/host_refusals.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -9,6 +10,7 @@
 #include "pvecm/remote/message.h"
 #include "pvecm/rename/node_files.h"
 #include "pvecm/rename/places.h"
+#include "totem/core/quoting.h"
 #include "totemctl/health/mount_probe.h"
 
 namespace pvecm::renaming {
@@ -168,6 +170,31 @@ std::string ha_refusal(const Context& context) {
                 ? "It has not yet seen that they are ignored or removed. Let pve-ha-crm run until "
                   "it has, which takes about 10 s."
                 : ha_advice(disarm("mode")));
+}
+
+// The manager keeps the request under the node's name, also while it is disarmed or has no guests.
+std::string maintenance_refusal(const Context& context, const Request& request) {
+    const std::string directory = membership::mount_of(context) / "ha";
+    const auto status =
+        nlohmann::json::parse(text_or_empty(directory + "/manager_status"), nullptr, false);
+    const auto field = [&](const char* list, const std::string& more) {
+        const auto path = nlohmann::json::json_pointer() / list / request.from;
+        const auto whole = more.empty() ? path : path / more;
+        return status.contains(whole) ? status[whole] : nlohmann::json();
+    };
+    const nlohmann::json asked = field("node_request", "maintenance");
+    const std::string commands = text_or_empty(directory + "/crm_commands");
+    const std::string queued = "enable-node-maintenance " + request.from;
+    if ((asked.is_null() || asked == 0 || asked == false) &&
+        field("node_status", "") != "maintenance" &&
+        std::ranges::count(parts_of(commands, "\n"), queued) == 0) {
+        return {};
+    }
+    return "This node is in HA's maintenance mode, which would stay under the old name, so that "
+           "its guests would never return. While HA is armed, end it:\n"
+           "    ha-manager crm-command node-maintenance disable " +
+           totem::shell_word(request.from) +
+           "\n  Wait until 'ha-manager status' no longer shows it, and the guests are back.";
 }
 
 std::string ceph_refusal(const Context& context) {

@@ -12,6 +12,7 @@ namespace pvecm::renaming {
 [[nodiscard]] std::string running_guests_refusal(const Context& context);
 [[nodiscard]] std::string locked_guests_refusal(const Context& context, const Request& request);
 [[nodiscard]] std::string ha_refusal(const Context& context);
+[[nodiscard]] std::string maintenance_refusal(const Context& context, const Request& request);
 [[nodiscard]] std::string ceph_refusal(const Context& context);
 
 }  // namespace pvecm::renaming

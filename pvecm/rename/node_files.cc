@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include "pvecm/conflict/file_writer.h"
+#include "pvecm/guests/guest.h"
 
 namespace pvecm::renaming {
 
@@ -78,6 +79,26 @@ std::vector<std::string> own_files_of(const Context& context, const std::string&
     }
     std::ranges::sort(paths);
     return paths;
+}
+
+std::vector<std::string> guests_of_node(const Context& context, const std::string& node) {
+    guests::Files files;
+    for (const std::string& file : own_files_of(context, node)) {
+        files[fs::path("nodes") / node / file];
+    }
+    std::vector<std::string> ids;
+    for (const guests::Guest& guest : guests::guests_in(files)) {
+        ids.push_back(guest.id);
+    }
+    return ids;
+}
+
+std::vector<std::string> other_nodes_with_files(const Context& context, const std::string& node) {
+    std::vector<std::string> names = names_in(membership::mount_of(context) / "nodes");
+    std::erase_if(names, [&](const std::string& name) {
+        return name == node || !is_node_name(name) || own_files_of(context, name).empty();
+    });
+    return names;
 }
 
 Error move_node_files(Context& context, const std::string& from, const std::string& to) {

@@ -36,6 +36,13 @@ constexpr auto kPlaces = std::to_array<Place>({
     {"sdn/fabrics.cfg", Syntax::kFabricNodes, "", Action::kRefuse},
     {"sdn/.running-config", Syntax::kSdnState, kSdnKeys, Action::kRefuse},
     {"corosync.conf", Syntax::kRingAddress, "", Action::kRefuse},
+    // These go on working as long as the old name resolves.
+    {"storage.cfg", Syntax::kHost, "server server2 portal monhost"},
+    {"status.cfg", Syntax::kHost, "server"},
+    {"datacenter.cfg", Syntax::kHost, "webauthn u2f http_proxy"},
+    {"domains.cfg", Syntax::kHost, "server1 server2 issuer-url"},
+    {"sdn/dns.cfg", Syntax::kHost, "url"},
+    {"sdn/ipams.cfg", Syntax::kHost, "url"},
     {"ceph.conf"},
     {"ha/fence.cfg"},
     {"notifications.cfg"},
@@ -181,6 +188,8 @@ class NameSearch {
             search_command(line);
         } else if (place_.syntax == Syntax::kAcl) {
             search_acl(line);
+        } else if (place_.syntax == Syntax::kHost) {
+            search_hosts(line, fields);
         } else if (place_.syntax == Syntax::kWord) {
             // Without these joiners, "pve" would match /etc/pve and parts of keys in Base64.
             for (const std::size_t at : word_offsets(line, name_, {'-', '_', '/', '+'})) {
@@ -198,6 +207,20 @@ class NameSearch {
         }
         return key.starts_with("ring") && key.ends_with("_addr") &&
                same_host_name(short_name(value), name_);
+    }
+
+    // A later part of a domain, or of a URL's path, is not the host.
+    void search_hosts(std::string_view line, const std::vector<std::string_view>& fields) {
+        if (fields.size() < 2 || !guests::is_one_of(fields[0], place_.keys)) {
+            return;
+        }
+        const auto value = line.substr(static_cast<std::size_t>(fields[1].data() - line.data()));
+        for (const std::size_t at : word_offsets(value, name_, {'-', '_'})) {
+            const std::string_view before = value.substr(0, at);
+            if (before.ends_with("//") || (!before.ends_with('.') && !before.ends_with('/'))) {
+                add(value.substr(at));
+            }
+        }
     }
 
     // Proxmox disables a job by writing "#vzdump", and still reads its options.

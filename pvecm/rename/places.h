@@ -22,6 +22,7 @@ enum class Syntax : std::uint8_t {
     kFabricNodes,  // sections such as "ospf_node: FABRIC_NAME"
     kSdnState,     // JSON with the fields `keys`, and the ids of fabric nodes
     kRingAddress,  // lines "ringN_addr: NAME", also with a domain
+    kHost,         // lines with one of the `keys`, whose value has a host's name or a URL
     kWord,         // the name anywhere outside comments, in any case
 };
 

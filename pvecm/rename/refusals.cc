@@ -15,6 +15,7 @@
 #include "pvecm/rename/host_refusals.h"
 #include "pvecm/rename/mentions.h"
 #include "pvecm/rename/node_files.h"
+#include "pvecm/rename/step_refusals.h"
 #include "totem/core/quoting.h"
 #include "totemctl/health/mount_probe.h"
 
@@ -218,11 +219,13 @@ membership::Error check_rename(Context& context, const Request& request) {
     lines.push_back(request.file ? other_node_refusal(request) : "");
     if (lines.back().empty()) {
         const std::string third = third_name_refusal(context, request);
-        lines.insert(lines.end(), {third.empty() ? directory_refusal(context, request) : third,
-                                   hosts_refusal(context, request), ha_refusal(context),
-                                   running_guests_refusal(context),
-                                   locked_guests_refusal(context, request), ceph_refusal(context)});
+        lines.insert(lines.end(),
+                     {third.empty() ? directory_refusal(context, request) : third,
+                      hosts_refusal(context, request), maintenance_refusal(context, request),
+                      ha_refusal(context), running_guests_refusal(context),
+                      locked_guests_refusal(context, request), ceph_refusal(context)});
         add_place_refusals(context, request, lines);
+        add_step_refusals(context, request, lines);
     }
     std::string text;
     for (const std::string& reason : lines) {

@@ -2,13 +2,14 @@
 
 #include <filesystem>
 #include <ostream>
+#include <set>
 #include <system_error>
 
 #include "cfs/backup/pmxcfs_writer.h"
 #include "pvecm/backup/snapshot.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/conflict/file_writer.h"
-#include "pvecm/guests/guest.h"
+#include "pvecm/guests/text.h"
 #include "pvecm/history/file_lock.h"
 #include "pvecm/membership/local_state.h"
 #include "pvecm/rename/host_files.h"
@@ -44,14 +45,7 @@ std::string name_key(std::uint32_t position) {
 }
 
 std::string guests_text(const Context& context, const std::string& node) {
-    guests::Files files;
-    for (const std::string& file : own_files_of(context, node)) {
-        files[fs::path("nodes") / node / file];
-    }
-    guests::Lines ids;
-    for (const guests::Guest& guest : guests::guests_in(files)) {
-        ids.push_back(guest.id);
-    }
+    const guests::Lines ids = guests_of_node(context, node);
     return ids.empty() ? "which has no guests" : "with the guests " + guests::joined(ids);
 }
 
@@ -120,6 +114,25 @@ Error edit_setting(Context& context, const Request& request, const Mention& foun
         tree.write(path, with_new_name(now.text, now.matches, request.from, request.to),
                    {.owner_only = owner_only, .replaces = true});
     return error == 0 ? Error{} : "cannot write '" + now.path + "' - " + write_error_text(error);
+}
+
+// A lock that a dead program has left lasts for two minutes, which is longer than a step waits.
+// They are released again, since a step takes only the one that it needs.
+Error try_locks(Context& context, const Request& request) {
+    std::set<std::string> names;
+    for (const Mention& found : with_action(find_mentions(context, request.from), Action::kEdit)) {
+        names.insert(lock_for_file('/' + std::string(found.place->path), request.to));
+    }
+    for (const std::string& name : names) {
+        if (const auto lock = FileLock::take(context, name); !lock) {
+            return lock.error();
+        }
+    }
+    if (!request.position) {
+        return std::nullopt;
+    }
+    const auto lock = ClusterLock::take(config_lock(context), context.err);
+    return lock ? Error{} : lock.error();
 }
 
 Error replace_host_file(const std::string& path, const std::string& text) {
@@ -247,6 +260,9 @@ Error carry_out_rename(Context& context, const Request& agreed, const std::strin
         error =
             "the node or its settings have changed meanwhile, so nothing was changed. Repeat "
             "the command";
+    }
+    if (const Error busy = error ? Error{} : try_locks(context, *request)) {
+        error = *busy + "\nNothing was changed. Repeat the command";
     }
     error = error || !request->position ? error : plan_config(context, *request, change);
     error = error ? error : save_backup(context);

@@ -11,6 +11,7 @@
 
 #include <systemd/sd-daemon.h>
 
+#include "pvecm/printable_lines.h"
 #include "pvecm/report/redaction.h"
 #include "pvecm/system/run_program.h"
 #include "totem/config/load.h"
@@ -114,7 +115,8 @@ Reply answer_report(Context& context, const Message& /*request*/, Channel& /*cal
     remove_secrets(files);
     Message reply;
     for (auto& [file, text] : files) {
-        reply.set(file, shortened(file, std::move(text)));
+        const bool is_read_at_a_terminal = file.ends_with(".txt") || file.ends_with(".log");
+        reply.set(file, shortened(file, is_read_at_a_terminal ? printable_lines(text) : text));
     }
     return reply;
 }

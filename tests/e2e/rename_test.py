@@ -70,9 +70,11 @@ class Rename(Renaming):
         self.power.finish(container)
         self.assertIn("Another node is named node3", self.refused("Node3"))
 
+        lab.shell(2, "printf 'graphite: g\\n\\tserver node2.lan\\n' >/etc/pve/status.cfg")
         said = self.rename(NEW)
         self.assertIn("/etc/pve/storage.cfg:4: nodes node2-b,node2 (in node2)", said)
-        self.assertRegex(said, r"still have the old name.*\n  /etc/hosts:\d+: 10.99.0.2 alpha node2\n")
+        self.assertRegex(said, r"still have the old name.*\n  /etc/pve/status.cfg:2: server node2.lan\n"
+                               r"  /etc/hosts:\d+: 10.99.0.2 alpha node2\n")
         self.assertEqual(list(self.findings(2)), ["renamed/reboot"])
         self.assertIn("so reboot it", lab.attempt(2, "pvecm", "status")[2])
         self.assertIn("already named alpha", lab.pvecm(2, "rename", NEW))
@@ -83,6 +85,8 @@ class Rename(Renaming):
 
         self.power.cut(2)
         lab.wait_members([1, 3], 60)
+        question = [("files, including the configuration of the guests 200, 201?", "no")]
+        lab.succeed(1, sys.executable, "-c", EXPECT, json.dumps(question), "pvecm", "delnode", NEW)
         for command in ("delnode", NEW, "-purge"), ("delnode", NEW):
             status, out, err = lab.attempt(1, "pvecm", *command)
             self.assertEqual((status, out), (0 if "-purge" in command else 255, ""), err)
@@ -119,6 +123,34 @@ class Rename(Renaming):
         self.finish(NEW)
 
     @long_only
+    def test_what_would_stop_a_later_step_is_refused_first(self):
+        self.build(1)
+        lab, longer = self.lab, "a-much-longer-name"
+        lab.shell(2, "(echo acl:1:/nodes/node2:anna@pve:PVEAdmin:; yes '#') | head -c 1048570 >/etc/pve/user.cfg")
+        self.assertIn("user.cfg would have 1048583 bytes", self.refused(longer))
+        lab.shell(2, "rm /etc/pve/user.cfg; mount --bind /etc/hosts /etc/hosts")
+        self.assertIn("/etc/hosts cannot be replaced: it is a mount point", self.refused(NEW))
+        lab.shell(2, "umount /etc/hosts; mkdir -p /etc/pve/priv/lock/file-storage_cfg")
+        status, _, err = lab.attempt(2, "pvecm", "rename", NEW, "-yes")
+        self.assertEqual((status, "Nothing was changed" in err), (255, True), err)
+        self.assert_files(OLD, [2])
+        lab.shell(2, "rmdir /etc/pve/priv/lock/file-storage_cfg")
+        deep = "cd /etc/pve/nodes/node2; for _ in {1..16}; do mkdir %s; cd %s; done" % (("d" * 254,) * 2)
+        lab.shell(2, deep)
+        self.assertIn("would be too long", lab.attempt(2, "pvecm", "rename", longer, "-yes")[2])
+        self.assert_files(OLD, [2])
+
+    @long_only
+    def test_a_node_in_no_cluster_that_was_renamed_by_hand(self):
+        self.build(1)
+        self.lab.shell(2, "sed -i s/node2/alpha/ /etc/hostname /etc/hosts")
+        self.reboot()
+        self.start_proxmox()
+        self.assertIn("run: pvecm rename alpha -from node2", self.refused(NEW))
+        self.rename(NEW, "-from", OLD)
+        self.finish(NEW)
+
+    @long_only
     def test_a_member_that_is_off_gets_the_name_later(self):
         self.build(3)
         self.power.cut(3)
@@ -144,12 +176,12 @@ class Rename(Renaming):
     @long_only
     def test_an_interrupted_rename_is_undone(self):
         self.build(3)
-        self.lab.shell(1, "mkdir /etc/pve/priv/lock/file-corosync_conf")
+        self.lab.shell(1, "mkdir -p /etc/pve/corosync.conf.pvecm-new/full")  # so the write of its draft fails
         status, _, err = self.lab.attempt(2, "pvecm", "rename", NEW, "-yes")
         self.assertEqual(status, 255, err)
         self.assertIn("To finish it, run: pvecm rename alpha -from node2", err)
         self.assertNotIn("name: node2", self.power.read(2, CONF))
-        self.lab.shell(1, "rmdir /etc/pve/priv/lock/file-corosync_conf")
+        self.lab.shell(1, "rm -r /etc/pve/corosync.conf.pvecm-new")
         self.assertIn("pvecm rename node2 -from alpha", self.refused(OLD))
         self.rename(OLD, "-from", NEW)
         self.finish(OLD)

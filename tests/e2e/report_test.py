@@ -56,6 +56,12 @@ class Report(machines.MachinesTest):
         lab.run(1, "python3", "-c", r"import socket; socket.sethostname(r'new\node')")
         self.assertIn("new\\node/status.txt", self.report(lab, 1)[1])
 
+    def test_no_escape_sequence_is_printed(self):
+        lab = self.machines(1)
+        lab.shell(1, "echo $'a\\e[2J' >/var/log/corosync/cfsd.log")
+        self.assertEqual(self.report(lab, 1)[1]["node1/cfsd.log"], "a\\x1b[2J\n")
+        self.assertIn("Wrote /run/a\\x1b[2J.", lab.pvecm(1, "report", "/run/a\x1b[2J"))
+
     def test_no_cluster_and_bad_input(self):
         lab = self.machines(1)
         self.assertRegex(lab.shell(1, "cd /run; pvecm report; ls"), r"(?s)none is known.*\nquorate-report-\d+.tar.gz\n")

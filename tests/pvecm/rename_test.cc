@@ -198,6 +198,58 @@ TEST_F(Rename, HaMustIgnoreEveryGuest) {
     EXPECT_PRED2(says, refusal(), "no JSON object");
 }
 
+TEST_F(Rename, RefusesANodeInMaintenanceEvenIfHaIsDisarmed) {
+    const std::string disarmed = R"({"disarm": {"mode": "ignore", "state": "disarmed"}, )";
+    const std::string way_out = "\n    ha-manager crm-command node-maintenance disable uno\n";
+    for (const char* mode : {R"("node_request": {"uno": {"maintenance": 1}}})",
+                             R"("node_status": {"uno": "maintenance"}})"}) {
+        put("pve/ha/manager_status", disarmed + mode);
+        EXPECT_PRED2(says, refusal(), way_out);
+    }
+    put("pve/ha/manager_status",
+        disarmed + R"("node_request": {"uno": {}, "due": {"maintenance": 1}}, "node_status": 1})");
+    EXPECT_TRUE(only_lacks_consent()) << program.err;
+    put("pve/ha/crm_commands", "enable-node-maintenance uno\n");
+    EXPECT_PRED2(says, refusal(), way_out);
+}
+
+TEST_F(Rename, RefusesWhatWouldStopALaterStep) {
+    std::string acl = "acl:1:/nodes/uno:anna@pve:PVEAdmin:\n#";
+    acl.resize(std::size_t{1} << 20U, 'x');
+    put("pve/user.cfg", acl);
+    EXPECT_TRUE(only_lacks_consent()) << program.err;
+    EXPECT_PRED2(says, refusal({"rename", "longer"}), "user.cfg would have 1048579 bytes");
+    put("pve/nodes/file", "");
+    EXPECT_PRED2(says, refusal({"rename", "file"}), "nodes/file is in the way");
+    put("pve/nodes/uno/notes", "");
+    put("pve/nodes/new/notes/today", "");
+    EXPECT_PRED2(says, refusal({"rename", "new", "-from", "uno"}), "new/notes is in the way");
+    write_file(program.config.path(), "totem {\n");
+    EXPECT_PRED2(says, refusal({"rename", "two"}), "corosync.conf cannot be edited");
+}
+
+TEST_F(Rename, NamesFilesThatARenameByHandHasLeft) {
+    put("pve/nodes/old/lxc/101.conf", "");
+    put("pve/nodes/due/lxc/102.conf", "");
+    EXPECT_EQ(program.run({"rename", "uno"}), pvecm::kDone);
+    EXPECT_PRED2(says, program.out, "run: pvecm rename uno -from old\n");
+    EXPECT_FALSE(says(program.out, "-from due")) << program.out;
+    std::filesystem::remove(program.config.path());
+    std::filesystem::remove(program.directory / "pve/corosync.conf");
+    EXPECT_PRED2(says, refusal({"rename", "uno"}), "run: pvecm rename uno -from old\n");
+    EXPECT_TRUE(only_lacks_consent({"rename", "uno", "-from", "old"})) << program.err;
+}
+
+TEST_F(Rename, PrintsNoEscapeSequence) {
+    put("pve/nodes/a\x1b[2J/config", "wakeonlan: uno\n");
+    put("root/etc/hostname.pvecm-new", "uno\n");
+    put("root/etc/hostname.pvecm-old", "a\x1b[2J\n");
+    const std::string errors = refusal({"rename", "uno"});
+    EXPECT_PRED2(says, program.out, "nodes/a\\x1b[2J");
+    EXPECT_FALSE(says(program.out + errors, "\x1b")) << program.out << errors;
+    EXPECT_PRED2(says, refusal({"report", "/none\x1b[2J/x"}), "/none\\x1b[2J/x");
+}
+
 TEST_F(Rename, RefusesSdnRingAddressesAndBrokenFiles) {
     configure("", "ring0_addr: uno");
     put("pve/sdn/zones.cfg", "simple: z\n\tnodes uno\n");
@@ -236,6 +288,20 @@ TEST_F(Rename, DelnodeListsWhatNamesANodeThatIsGone) {
                   program.directory / "pve/replication.cfg:2: target gone (in 100-0)\n  " +
                   program.directory / "pve/priv/authorized_keys:1: ...AAAAAAAAAAAAAA root@gone\n" +
                   error);
+}
+
+TEST_F(Rename, DelnodeListsWhereTheNodeIsAServer) {
+    put("pve/storage.cfg",
+        "nfs: gone\n\tserver Gone.example.com\n\texport /gone\n\n"
+        "rbd: b\n\tmonhost a;gone:6789\n\nnfs: c\n\tserver nas.gone\n\tserver2 gone-2\n");
+    put("pve/status.cfg", "graphite: g\n\tserver gone\n");
+    put("pve/datacenter.cfg", "description: gone\nwebauthn: origin=https://gone:8006,rp=x\n");
+    const std::string said = refusal({"delnode", "gone"});
+    for (const char* line : {"storage.cfg:2: server Gone.example.com\n", "storage.cfg:6: monhost",
+                             "status.cfg:2: server gone\n", "datacenter.cfg:2: webauthn: origin"}) {
+        EXPECT_PRED2(says, said, line);
+    }
+    EXPECT_EQ(std::ranges::count(said, '\n'), 6) << said;
 }
 
 TEST_F(Rename, DelnodeTakesNoListedNodeForOneThatIsGone) {
