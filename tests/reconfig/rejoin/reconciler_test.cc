@@ -88,6 +88,17 @@ TEST_F(Rejoin, WithoutCfsdAHigherFileStaysAndIsReported) {
     EXPECT_EQ(problem(3).kind, Kind::kDiffers);
 }
 
+TEST_F(Rejoin, AMemberWhoseNameWasEditedInTheSameVersionIsNotToldToLeave) {
+    for (const char* edit : {"a", "b", "c", "d"}) {  // the digest decides which file is to stay
+        rejoin::Setup renamed = file(1, {1, 2, 3}, edit);
+        renamed.nodes.back().name = "other";
+        load({1, 2}, renamed);
+        run(30s);
+        EXPECT_EQ(problem(3).kind, Kind::kDiffers);
+        EXPECT_EQ(problem(3).remedy.action, Action::kApply);
+    }
+}
+
 TEST_F(Rejoin, BesideAnExemptRingOtherVotesUnderAnOverrideStayOutUntilTheNamedCommand) {
     exempt = 3;
     cut_3(Quorum::kOverride);
