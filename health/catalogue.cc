@@ -26,6 +26,9 @@ constexpr std::string_view kIfNoPmxcfs =
     "is one, copy no key, and run 'quorate-move install PACKAGE.deb --cfsd --local' there.";
 constexpr std::string_view kMoveNode =
     "Unless you are moving the cluster back to pmxcfs, install the package quorate on %n.";
+constexpr std::string_view kEndCycle =
+    "Remove the line After= or Before= that closes the cycle, and run 'systemctl daemon-reload'. "
+    "cfsd starts before the ring daemon, as pmxcfs does.";
 constexpr std::string_view kFreeFiles =
     "Delete what does not belong there: 'du -a --apparent-size /etc/pve' shows the sizes.";
 

@@ -26,4 +26,9 @@ struct Change {
 [[nodiscard]] Finding explain_departure(const Timeline& timeline, const Stamped<Membership>& change,
                                         NodeId peer);
 
+// Turns a one-way fault into loss if either end has recorded heavy loss between the two in the half
+// minute up to `time`, on that network or without one on any. Other findings stay as they are.
+[[nodiscard]] Finding unless_heavy_loss(const Timeline& timeline, Finding finding, Millis time,
+                                        const Number& network = {});
+
 }  // namespace health

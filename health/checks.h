@@ -97,6 +97,11 @@ void check_device_certificates(const Facts& facts, Findings& found);
 // The same with a restart. A node that runs an edit may be unable to leave it by a reload, as when
 // it has a wrong address for another node.
 [[nodiscard]] Step restart_with_shared_file(const Facts& facts, NodeId node);
+// Replaces the host's file with one that scp finds at `source`, and restarts the ring daemon. That
+// file cannot be read from here, so the command checks it first.
+[[nodiscard]] std::string restart_with_fetched_file(const Facts& facts, const std::string& source);
+// Where totemd has saved a file that the cluster's has replaced.
+[[nodiscard]] std::string rival_copy_path(const Facts& facts, const StaleConfig& replaced);
 // Gives all nodes cfsd's copy of the previous file. Only `offline` works without quorum.
 [[nodiscard]] Step apply_backup(const Facts& facts, bool offline);
 

@@ -114,7 +114,8 @@ bool check_installed(const Facts& facts, Findings& found) {
                     .nodes = {facts.self},
                     .variant = "edited",
                     .readings = {{facts.self, config.installed, config.shared, config.objection}}};
-    if (is_edited_here(facts)) {
+    // The host's file is the later one also if cfsd was still installing it during the next edit.
+    if (is_edited_here(facts) && !config.shared_is_invalid) {
         finding.remedy = {undo_own_edit(facts, found)};
     } else if (!config.objection.empty()) {
         finding.variant = "rejected";
@@ -174,6 +175,17 @@ Step copy_shared_file(const Facts& facts) {
 
 Step restart_with_shared_file(const Facts& facts, NodeId node) {
     return {node, copy_shared_file(facts).command + " && systemctl restart totemd"};
+}
+
+std::string restart_with_fetched_file(const Facts& facts, const std::string& source) {
+    const std::string copy = "/run/corosync.conf.fetched";
+    return "scp " + totem::shell_word(source) + ' ' + copy + " && totemd -t -c " + copy +
+           " && cp " + copy + ' ' + totem::shell_word(facts.config.path) +
+           " && systemctl restart " + (facts.has_pvecm ? "totemd" : "corosync");
+}
+
+std::string rival_copy_path(const Facts& facts, const StaleConfig& replaced) {
+    return facts.config.path + ".rival-" + std::to_string(replaced.version.value_or(0));
 }
 
 Step apply_backup(const Facts& facts, bool offline) {

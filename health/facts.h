@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -110,6 +111,8 @@ struct ReplicaFacts {
     MountFacts mount{};  // only what its mount table shows
 };
 
+inline constexpr const char* kSharedConfig = "/etc/pve/corosync.conf";
+
 struct ConfigFacts {
     enum class Provider : std::uint8_t { kFine, kMissing, kNeedsRestart, kEndsAtRestart };
     bool exists = true;         // this host is in a cluster
@@ -130,6 +133,10 @@ struct ConfigFacts {
     std::string changed_in_map{};        // names of settings that the ring daemon has from a client
     std::string key_path{};              // empty if the key is in no file of its own
     bool key_change_unfinished = false;  // `pvecm rotate-key` has left its copy of the new key
+    // By path, why a file has not passed the check, a line each. Only the files that differ, or
+    // that a remedy needs, are checked.
+    std::map<std::string, std::string> errors{};
+    bool shared_is_invalid = false;  // cfsd's file has errors that the host's has not
 };
 
 struct DiskFacts {

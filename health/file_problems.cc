@@ -181,6 +181,20 @@ class FileCheck {
              .variant = facts_->host.lacks_socket ? "socket" : "restart"});
     }
 
+    // Writes wait while a new ring forms. That is no slow write unless the rest of its time is.
+    [[nodiscard]] bool waited_for_new_ring(const WriteReport& writes) const {
+        const Millis end = now_of(*facts_) - writes.slow_ago;
+        Millis counted = end - writes.slow;
+        Millis unexplained = writes.slow;
+        for (const auto* change :
+             Timeline(facts_->records).all<Membership>({facts_->self, kNoNode, {counted}})) {
+            const Millis from = std::max(counted, change->time - change->cause_within.value_or(0));
+            counted = std::min(end, change->time);
+            unexplained -= std::max<Millis>(counted - from, 0);
+        }
+        return unexplained < kSlowMillis;
+    }
+
     void check_writes(const ReplicaFacts& replica) {
         const WriteReport& writes = replica.writes;
         if (writes.failures > 0) {
@@ -190,7 +204,7 @@ class FileCheck {
                             .past = writes.recovered || writes.failed_ago >= kWritesPresent});
         }
         const bool waits = writes.waiting >= kSlowMillis;
-        if (waits || writes.slow > 0) {
+        if (waits || (writes.slow > 0 && !waited_for_new_ring(writes))) {
             merge(*found_, {.cause = Cause::kWritesSlow,
                             .nodes = {replica.node},
                             .readings = {{replica.node, waits ? writes.waiting : writes.slow}},

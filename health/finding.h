@@ -41,6 +41,8 @@ struct Finding {
     Severity severity = Severity::kMinor;  // on this node; assess() sets it
     bool past = false;  // it is over, and is listed for a while so that monitoring sees it
     Report report{};    // if a daemon has reported it: its words, as patterns
+    std::vector<std::string> notes{};  // follow the row's advice
+    bool swapped = false;              // the row's remedy has become the second choice
 };
 
 // Its row of the catalogue, or the one that was reported. It lives as long as the finding.
@@ -75,6 +77,8 @@ void merge(std::vector<Finding>& findings, const Finding& finding);
 [[nodiscard]] Finding finding_of(const Stamped<Invariant>& event);
 // The same for any event; empty if it is of none of those kinds.
 [[nodiscard]] std::optional<Finding> shown_by(const Event& event);
+// Whether frames still pass in a direction of the path, but many are lost.
+[[nodiscard]] bool loses_many(const Path& path);
 // The faults that a Path event shows, leaving out the silence of the whole peer.
 [[nodiscard]] std::vector<Finding> path_findings(const Stamped<Path>& path);
 

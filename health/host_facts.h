@@ -22,6 +22,14 @@ struct DaemonFacts {
     Millis failed_at = 0;
     std::int64_t restarts = 0;  // by systemd, after a failure
     Millis started_ago = 0;
+    bool never_started = false;  // by systemd, since the boot
+};
+
+// An ordering cycle of systemd's units that includes one of the daemons.
+struct CycleFacts {
+    std::vector<std::string>
+        units{};  // each is ordered after the next, and the last after the first
+    std::vector<std::string> files{};  // of the administrator, that order some of them
 };
 
 // By name; see kSettingsKey.
@@ -88,6 +96,7 @@ struct HostFacts {
     bool lacks_socket = false;    // a cfsd runs without its control socket
     std::string notify_errors{};  // of the last notification, a line each
     std::vector<DaemonFacts> daemons{};
+    CycleFacts cycle{};
     Settings running{};
     Settings next{};                   // that a start would use
     Settings joined{};                 // when this node was last in a ring with others

@@ -25,7 +25,7 @@ std::string restart_without_files(bool cfsd, const std::string& end_wait) {
 // The copy comes first, since ssh may need the known hosts in /etc/pve.
 std::string rejoin_with_config(bool cfsd, const std::string& source, const std::string& path) {
     const std::string copy = shell_word(path + ".kept");
-    return "scp " + shell_word(source) + ' ' + copy + " && " +
+    return "scp " + shell_word(source) + ' ' + copy + " && totemd -t -c " + copy + " && " +
            restart_without_files(cfsd, "mv " + copy + ' ' + shell_word(path));
 }
 

@@ -35,16 +35,14 @@ std::vector<Step> restart_in_turn(const Facts& facts, const Nodes& nodes) {
     return steps;
 }
 
-std::string copy_and_restart(const Facts& facts, const std::string& source,
-                             const std::string& path) {
-    return "scp " + totem::shell_word(source) + ' ' + totem::shell_word(path) + " && " +
-           restart_ring(facts);
-}
-
 // For a node that is alone. The others are still where it last met them.
 Step fetch_and_restart(const Facts& facts, const std::string& path) {
     const std::string source = scp_path(facts, facts.missing().front(), facts.host.joined, path);
-    return {facts.self, copy_and_restart(facts, source, path)};
+    if (path == facts.config.path) {
+        return {facts.self, restart_with_fetched_file(facts, source)};
+    }
+    return {facts.self, "scp " + totem::shell_word(source) + ' ' + totem::shell_word(path) +
+                            " && " + restart_ring(facts)};
 }
 
 // Versions do not tell: an edit may keep its number, and a second one replaces the backup.
@@ -61,7 +59,7 @@ std::vector<Step> call_back(const Facts& facts, const Nodes& moved) {
     const std::string source = scp_path(facts, facts.self, facts.host.running, path);
     std::vector<Step> steps{apply_backup(facts, false)};
     for (const NodeId node : moved) {
-        steps.push_back({node, copy_and_restart(facts, source, path)});
+        steps.push_back({node, restart_with_fetched_file(facts, source)});
     }
     return steps;
 }

@@ -259,6 +259,12 @@ void check_margins(const Facts& facts, Findings& found) {
                           .variant = "writes",
                           .readings = {{replica.node, writes.gap, to_millis(kResetAfter)}},
                           .past = writes.gap_ago >= kMarginPresent});
+        } else if (writes.disk_wait >= to_millis(kNearReset) && replica.reason == "none") {
+            merge(found, {.cause = Cause::kLongGap,
+                          .nodes = {replica.node},
+                          .variant = "disks",
+                          .readings = {{replica.node, writes.disk_wait}},
+                          .past = writes.disk_wait_ago >= kMarginPresent});
         }
     }
     check_exclusions(facts, found);

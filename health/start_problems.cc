@@ -39,6 +39,42 @@ bool needs_key_rotation(const Facts& facts) {
            only_key_differs(facts.host.running, facts.host.next);
 }
 
+// The files go into the sentence, since `health` prints nothing else.
+Finding cycle_finding(const Facts& facts, Cause cause) {
+    const CycleFacts& cycle = facts.host.cycle;
+    std::string text;
+    for (const std::string& unit : cycle.units) {
+        text += unit + " after ";
+    }
+    text += cycle.units.front();
+    for (const std::string& file : cycle.files) {
+        text += (file == cycle.files.front() ? ", by " : " and ") + file;
+    }
+    return {.cause = cause, .nodes = {facts.self}, .variant = "cycle", .detail = text};
+}
+
+// On a node with another port or multicast address, no frame of this one arrives.
+std::string ports_note(const Settings& running) {
+    std::string own;
+    bool multicast = false;
+    for (const auto& [name, value] : running) {
+        multicast = multicast || name.starts_with("mcastaddr of ");
+        if (name.starts_with("port of ") || name.starts_with("mcastaddr of ")) {
+            own.append(own.empty() ? "" : ", ").append(value).append(" as the ").append(name);
+        }
+    }
+    return own.empty() ? ""
+                       : std::string("If totemd runs there, compare ") +
+                             (multicast ? "mcastport and mcastaddr" : "mcastport") +
+                             " in corosync.conf on both nodes. This node uses " + own + '.';
+}
+
+// A node that was heard since this daemon's start had the right port.
+bool was_never_heard(const Facts& facts, NodeId node) {
+    const auto* peer = Timeline(facts.present).first<Peer>({facts.self, node});
+    return peer == nullptr || !peer->heard;
+}
+
 }  // namespace
 
 std::vector<Reading> changed_settings(const Settings& before, const Settings& after) {
@@ -77,6 +113,8 @@ std::optional<Finding> why_not_started(const Facts& facts, Cause cause) {
                                                 start->boot_id != facts.boot_id))) {
         finding.variant = "unit";
         finding.detail = daemon->unit_state;
+    } else if (daemon->never_started && !facts.host.cycle.units.empty()) {
+        finding = cycle_finding(facts, cause);
     } else {
         return std::nullopt;
     }
@@ -107,6 +145,9 @@ Findings reboot_obstacles(const Facts& facts) {
             found.back().remedy = enable_unit(facts.self, daemon);
         }
     }
+    if (!host.cycle.units.empty()) {
+        found.push_back(cycle_finding(facts, Cause::kWouldNotReturn));
+    }
     // On a node that is alone, the change may be the repair.
     if (const auto changed = changed_settings(host.running, host.next);
         !changed.empty() && facts.members().size() > 1) {
@@ -135,6 +176,15 @@ void check_reboot(const Facts& facts, Findings& found) {
 }
 
 void check_settings(const Facts& facts, Findings& found) {
+    const std::string note = ports_note(facts.host.running);
+    const auto is_unheard = [&facts](NodeId node) { return was_never_heard(facts, node); };
+    for (Finding& finding : found) {
+        if (!note.empty() &&
+            (finding.cause == Cause::kNoMulticast ||
+             (finding.cause == Cause::kSilent && std::ranges::any_of(finding.nodes, is_unheard)))) {
+            finding.notes.push_back(note);
+        }
+    }
     const auto changed = changed_settings(facts.host.joined, facts.host.running);
     if (!changed.empty() && facts.members().size() == 1 &&
         (has(found, Cause::kSilent) || has(found, Cause::kIsolated))) {

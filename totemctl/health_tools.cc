@@ -8,6 +8,7 @@
 #include <boost/algorithm/string/join.hpp>
 
 #include "totem/host/boot.h"
+#include "totem/net/packet_seal.h"
 #include "totemctl/engine/map_keys.h"
 #include "totemctl/engine/quorum_doors.h"
 #include "totemctl/health/explanation.h"
@@ -46,7 +47,8 @@ health::Sources host_sources() {
                     return keys ? std::move(*keys) : MapKeys{};
                 },
             .ring_runs = [] { return totem::host::lock_holder("/run/corosync.pid").has_value(); },
-            .whole_stack = std::filesystem::exists(self.parent_path() / "cfsd", error)};
+            .whole_stack = std::filesystem::exists(self.parent_path() / "cfsd", error),
+            .seal_bytes = totem::net::kSealBytes};
 }
 
 health::Snapshot take_snapshot(bool ask_members = true) {

@@ -8,7 +8,8 @@
 namespace health {
 // NOLINTBEGIN: the library's macro
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(WriteReport, waiting, failures, failed_ago,
-                                                recovered, slow, slow_ago, gap, gap_ago)
+                                                recovered, slow, slow_ago, gap, gap_ago, disk_wait,
+                                                disk_wait_ago)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Report, cause, severity, text, evidence, advice,
                                                 command, variant, condition)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Measure, name, help, value)

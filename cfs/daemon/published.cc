@@ -82,11 +82,22 @@ bool Published::accepting() const {
     return false;
 }
 
+bool Published::renews_lock_of_ha(const Wish& wish) const {
+    const auto* renewal = std::get_if<SetTime>(&wish.change);
+    const auto tree = renewal != nullptr ? snapshot() : nullptr;
+    return tree && tree->find(renewal->inode) &&
+           tree->path_of(renewal->inode).starts_with("/priv/lock/ha_");
+}
+
 void Published::submit(Wish wish, Completion completion) {
     completion = authors_.noting(wish.author, wish.time, std::move(completion));
+    const bool renewal = renews_lock_of_ha(wish);
     std::unique_lock lock(writes_mutex_);
     const std::uint64_t ticket = ++submitted_;
     writes_.on_submit(clock_now(), ticket);
+    if (renewal) {
+        writes_.mark_as_renewal(ticket);
+    }
     lock.unlock();
     Completion watched = [this, ticket, completion = std::move(completion)](const Done& done) {
         std::unique_lock answered(writes_mutex_);
@@ -135,6 +146,10 @@ void Published::publish(Status status) {
         // The refusals are over, as a write that succeeds would show. No write has ticket 0.
         const std::lock_guard watching(writes_mutex_);
         writes_.on_answer(clock_now(), 0, false);
+    }
+    if (status.slow_disks.empty() != status_.slow_disks.empty()) {
+        const std::lock_guard watching(writes_mutex_);
+        writes_.on_slow_disks(clock_now(), !status.slow_disks.empty());
     }
     if (!exchange) {
         writable_ = shows_quorum(status);

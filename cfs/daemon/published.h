@@ -100,6 +100,8 @@ class Published final : public Files {
     [[nodiscard]] std::set<NodeId> take_new_nodes();
 
   private:
+    [[nodiscard]] bool renews_lock_of_ha(const Wish& wish) const;
+
     void show(ClusterInfo cluster);  // with the mutex held
 
     const std::string node_name_;

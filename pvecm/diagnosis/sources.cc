@@ -10,6 +10,7 @@ namespace pvecm {
 
 totemctl::health::Sources paths_of(const Context& context) {
     totemctl::health::Sources sources;
+    sources.seal_bytes = resolve_options().seal_bytes;
     sources.config_path = context.config.path();
     sources.shared_config_path = context.shared_config_path;
     sources.cfsd_socket = context.cfsd_socket;

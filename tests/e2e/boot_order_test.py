@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """cfsd starts before the ring daemon, as pmxcfs does: with administrators' units and drop-ins, and broken files."""
 
+import re
 import unittest
 
 import booted_machines
@@ -146,6 +147,23 @@ class OneNode(Boots, booted_machines.BootedTest):
         self.add_file(1, "cfsd.service.d/other.conf", "[Unit]\nAfter=corosync.service\n")
         lab.shell(1, "{0}; test -e {1}; dpkg --remove quorate; test ! -e {1}".format(upgrade, OUR_FILE))
 
+    def test_a_cycle_that_is_made_after_the_installation_is_named(self):
+        lab, path = self.lab, UNITS + "cfsd.service.d/mine.conf"
+        cycle = "ordering cycle cfsd.service after corosync.service after cfsd.service, by %s." % path
+        self.add_unit(1, "harmless", "After=cfsd.service", "ExecStart=true")
+        self.assertNotIn("cycle", lab.attempt(1, "pvecm", "explain")[1])
+        self.add_file(1, "cfsd.service.d/mine.conf", "[Unit]\nAfter = network.target \\\n  totemd.service\n")
+        wait_for("the warning", lambda: cycle in lab.attempt(1, "pvecm", "health")[1], 60)
+        self.assertIn(cycle, lab.attempt(1, "totemctl", "explain", "--start-check")[1])
+        lab.reboot(1)
+        lab.wait_unit(1, "multi-user.target")
+        said = lab.attempt(1, "pvecm", "explain", "-last", "0")[1]
+        self.assertIn("systemd has left it out, to break the " + cycle, said)
+        self.assertNotIn("was stopped", said)
+        lab.shell(1, "rm %s; systemctl daemon-reload; %s" % (path, re.search("run on .*?: (.*)", said)[1]))
+        lab.wait_writable([1], 60)
+        self.assertNotIn("cycle", lab.attempt(1, "pvecm", "explain")[1])
+
     def test_such_a_host_boots_in_the_middle_of_the_upgrade(self):
         lab = self.lab
         lab.shell(1, "rm /lib/systemd/system/cfsd.service.d/before-ring.conf")  # as up to release 0.11.0
@@ -192,6 +210,16 @@ class Proxmox(Boots, move_cluster.MoveTest):
         self.add_unit(3, "network", "After=pve-cluster.service\nBefore=corosync.service", "ExecStart=true")
         self.boot_with_a_damaged_database(3)
         self.assert_ha_runs([1, 2])
+
+    def test_another_node_learns_of_a_cycle_before_the_reboot(self):
+        lab = self.install(3)
+        self.move("quorate-move to-cfsd")
+        wait_for("a reboot", lambda: lab.attempt(1, "pvecm", "explain", "-without", "node2")[0] == 0, 60)
+        self.add_file(2, "corosync.service.d/mine.conf", "[Unit]\nBefore=pve-cluster.service\n")
+        for node in 1, 2:
+            status, out, _ = lab.attempt(node, "pvecm", "explain", "-without", "node2")
+            self.assertEqual(status, 2, out)
+            self.assertRegex(out, "ordering cycle .*, by %scorosync.service.d/mine.conf" % UNITS)
 
     def test_each_node_of_a_pair_reboots_while_the_other_writes(self):
         self.install(2, device=True)

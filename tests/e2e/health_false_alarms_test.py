@@ -7,7 +7,7 @@ import unittest
 import harness
 import health_lab
 from health_lab import is_kind, ongoing
-from health_rows.steps import boot, delay_network_1, signal
+from health_rows.steps import boot, delay_network_1, power_off, signal
 
 
 @harness.long_only
@@ -18,6 +18,26 @@ class Harmless(health_lab.HealthTest):
         for node in 1, 3:
             self.until("a slow path", node, lambda: 'state="degraded"} 1' in lab.pvecm(node, "metrics"))
         self.wait_healthy()
+
+    def test_a_failover_makes_no_slow_write(self):
+        lab = self.start(edit="s/udpu/knet/; s/token: 1000/token: 3000/")
+        self.wait_healthy()
+        power_off(self, 3)
+        began = harness.now()
+        lab.shell(1, "mkdir /etc/pve/waits")
+        self.assertGreater(harness.now() - began, 2)
+        for node in 1, 2:
+            self.assertNotIn("writes_slow", [finding["cause"] for finding in self.explain(node)["problems"]])
+
+    def test_heavy_loss_is_no_one_way_fault(self):
+        lab = self.start(networks=2, edit="s/udpu/knet/; s/token: 1000/token: 3000/", daemons=("totemd",))
+        lab.lab("network", "1", "loss", "3", "60")
+        for node in 1, 2, 3:
+            self.until("the loss", node, lambda: "are lost or late" in self.text(node))
+        end = harness.now() + 20  # the fault itself
+        while harness.now() < end:
+            for node in 1, 3:
+                self.assertNotIn("one-way", self.text(node))
 
     def test_a_write_that_is_refused_during_the_start(self):
         lab = self.start(daemons=())

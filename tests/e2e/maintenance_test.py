@@ -3,7 +3,7 @@
 
 Each story is an edit by hand, as Proxmox's manual and forum describe it. It was stopped after node1, and then the other
 nodes must keep working, or it was a mistake and has caused an outage. The advice must lead to a healthy cluster with
-all files. With EXPLAIN_SHOW=1 it is printed.
+all files, and no command may leave a node with a file that totemd refuses. With EXPLAIN_SHOW=1 it is printed.
 """
 
 import collections
@@ -26,6 +26,7 @@ MOVE = "s/10.99.0.1$/%s/" % NEW_ADDRESS
 MOVE_ALL = "s/ring0_addr: 10.99.0/ring0_addr: 10.99.1/"
 MOVE_BACK = r"s/ring0_addr: 10.99../ring0_addr: 10.99.0/"
 NEW_PORT = r"s/^totem {/&\n  interface {\n    linknumber: 0\n    mcastport: 5999\n  }/"
+TYPO = "s/nodeid: 2/nodeid: two/"
 DISCARDS = re.compile(r"pvecm (leave|delnode|conflict (keep|dismiss))|\.db\b")
 # Prints the time whenever the files are writable. It starts only one program, since the machine may be busy.
 WATCH = r"""while sleep 0.5; do
@@ -36,7 +37,7 @@ done 2>/dev/null >/run/writable"""
 # administrator looks first, each in a case of its own.
 Story = collections.namedtuple("Story", "play links layouts readers true outage")
 STORIES = []
-SAMPLE = {"new_address_three_on_node1"}
+SAMPLE = {"new_address_three_on_node1", "invalid_edit_right_after_a_valid_one_three_on_node1"}
 
 
 def edit_command(script, path, version):
@@ -247,6 +248,46 @@ def reinstalled_qnetd(t):
     changes.start_arbiter(t.lab, t.arbiter)
 
 
+@story(layouts=("three",), readers=(1, 2))
+def invalid_edit(t, version=9):
+    t.edit(TYPO, [], version)
+
+
+@story(layouts=("three",))
+def invalid_edit_with_the_same_version(t):
+    invalid_edit(t, None)
+
+
+@story(layouts=("three",))
+def invalid_edit_right_after_a_valid_one(t):
+    """cfsd has installed the first edit after the second was made, so the host's file is the later one."""
+    t.edit("s/token: 3000/token: 3100/")
+    t.edit(TYPO, [])
+    for node in t.nodes:
+        t.lab.run(node, "touch", CONF)
+    t.assertIn("nodeid", t.expect(1, "config_not_in_use/rejected")["readings"][0])
+
+
+@story(layouts=("three",))
+def both_files_are_invalid(t):
+    t.lab.run(1, "cp", CONF, "/run/good")
+    t.edit(TYPO, [], None)
+    t.lab.shell(1, "echo 'garbage {' >>" + CONF)
+    finding = t.expect(1, "config_not_in_use/damaged")
+    t.assertIsNone(finding["remedy"])
+    t.assertRegex(finding["advice"], "No command is offered that needs %s.*nodeid" % SHARED_CONF)
+    t.lab.run(1, "cp", "/run/good", CONF)
+
+
+@story(layouts=("three",), readers=(1, 2))
+def new_name_with_the_same_version_beside_a_new_database(t):
+    """With this name the edited file has the higher digest, so it is the one to stay."""
+    t.systemctl(1, "stop", "cfsd")
+    t.lab.shell(1, "rm -r /var/lib/pve-cluster/*")
+    t.edit("s/name: node1/name: alpha/", t.others, None)
+    t.systemctl(1, "start", "cfsd")
+
+
 class Maintenance(health_lab.HealthTest):
     arbiter = 3  # of a pair
 
@@ -361,6 +402,10 @@ class Maintenance(health_lab.HealthTest):
         if "systemctl restart totemd" in command:
             self.start_device(node)
 
+    def able_to_start(self):
+        """The nodes whose own corosync.conf passes the check of totemd."""
+        return {node for node in self.nodes if self.lab.attempt(node, "totemd", "-t")[0] == 0}
+
     def is_healthy(self):
         # These tell of what has happened, and only time ends them.
         reports = health_lab.OF_THE_MACHINE | {"long_gap", "unsteady"}
@@ -388,7 +433,9 @@ class Maintenance(health_lab.HealthTest):
                 tried.append(steps)
                 self.assertLessEqual(sum(map(len, tried)), MOST_COMMANDS)
                 for node, command in steps:
+                    able = self.able_to_start()
                     self.run_step(node, command, check=command.startswith("sed"))  # no edit is refused
+                    self.assertLessEqual(able, self.able_to_start(), "%s has installed an invalid file" % command)
             self.assertTrue(steps or harness.now() - since < 60, "no advice is left")
             return False
         try:

@@ -32,6 +32,13 @@ Facts half_done(int missing, const std::string& present = "") {
     return facts;
 }
 
+// The other node's file may have been edited since its daemon read it.
+std::string fetch_from(const std::string& source) {
+    return "scp " + source +
+           " /run/corosync.conf.fetched && totemd -t -c /run/corosync.conf.fetched && cp "
+           "/run/corosync.conf.fetched HOST && systemctl restart totemd";
+}
+
 std::string second_choice(const Facts& facts, Cause cause) {
     for (const Finding& finding : assess(facts).problems) {
         if (finding.cause == cause && !finding.otherwise.empty()) {
@@ -69,8 +76,7 @@ TEST(Maintenance, ANodeWithANewAddressIsNotToldToLeave) {
         "no_quorum/own 1!; settings_changed/address-no-backup 1: 2 systemctl restart totemd: 3 "
         "systemctl restart totemd");
     facts.host.joined[address_setting(NodeId{2}) + '0'] = "fd::2";
-    EXPECT_EQ(second_choice(facts, Cause::kSettingsChanged),
-              "scp 'root@[fd::2]:HOST' HOST && systemctl restart totemd");
+    EXPECT_EQ(second_choice(facts, Cause::kSettingsChanged), fetch_from("'root@[fd::2]:HOST'"));
     facts.config.differs = true;
     facts.replicas.front().reason = "no-quorum";
     EXPECT_EQ(problems_of(facts),
@@ -88,8 +94,7 @@ TEST(Maintenance, ANewAddressWithTheSameVersionGetsTheSameAdvice) {
         problems_of(facts),
         "config_not_in_use/addresses 12: 1 systemctl restart totemd: 2 systemctl restart totemd");
     EXPECT_EQ(warnings_of(facts), "low_redundancy/quorum 3");
-    EXPECT_EQ(assess(facts).problems.at(0).otherwise.at(1).command,
-              "scp root@a:HOST HOST && systemctl restart totemd");
+    EXPECT_EQ(assess(facts).problems.at(0).otherwise.at(1).command, fetch_from("root@a:HOST"));
     EXPECT_EQ(second_choice(without_last(facts), Cause::kConfigUnused),
               "pvecm config apply -offline OLD");
     facts.host.backup = facts.host.next;
@@ -120,8 +125,7 @@ TEST(Maintenance, QuorumComesBeforeTheEditOfExpectedVotes) {
 TEST(Maintenance, ANodeThatIsListedElsewhereLeavesOnlyAsASecondChoice) {
     const Facts facts =
         half_done(2, "stale_config 1 0 1 peer=1 via=2 what=removed version=5 newer=6 text=copy\n");
-    EXPECT_EQ(problems_of(facts),
-              "removed/address 1!: 1 scp root@n2:HOST HOST && systemctl restart totemd");
+    EXPECT_EQ(problems_of(facts), "removed/address 1!: 1 " + fetch_from("root@n2:HOST"));
     EXPECT_EQ(second_choice(facts, Cause::kRemoved), "pvecm leave");
 }
 

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "health/checks.h"
+#include "health/remedy_check.h"
 #include "tests/health/clusters.h"
 
 namespace health::health_test {
@@ -73,6 +74,63 @@ TEST(Remedies, AnEditOnTheHostIsUndoneWhateverItsVersion) {
         facts.config.objection = "totem.cluster_name must stay 'typo'";
         EXPECT_EQ(problems_of(facts),
                   "config_not_in_use/edited 1: 1 cp /etc/pve/corosync.conf HOST");
+    }
+}
+
+TEST(Remedies, AnInvalidFileInTheClusterIsRejectedWhicheverFileIsLater) {
+    for (const bool edited_here : {false, true}) {
+        Facts facts = with_files({5, 5, 5}, 5, 5, edited_here);
+        facts.config.objection = facts.config.errors[kSharedConfig] = "line 3: no such key";
+        facts.config.shared_is_invalid = true;
+        EXPECT_EQ(problems_of(facts), "config_not_in_use/rejected 1: 1 pvecm config apply HOST");
+    }
+}
+
+TEST(Remedies, NoneNeedsAFileThatFailsTheCheck) {
+    Facts facts = with_files({5, 5, 5}, 5, 5, true);
+    facts.nodes[0].address = "n1";
+    const NodeId other{2};
+    for (const auto& [path, step] : std::vector<std::pair<std::string, Step>>{
+             {kSharedConfig, copy_shared_file(facts)},
+             {kSharedConfig, restart_with_shared_file(facts, other)},
+             {kSharedConfig, {facts.self, "pvecm config apply /etc/pve/corosync.conf"}},
+             {"OLD", apply_backup(facts, false)},
+             {"OLD", apply_backup(facts, true)},
+             {"HOST", {facts.self, "cp HOST /etc/pve/corosync.conf"}},
+             {"HOST", {facts.self, "systemctl restart totemd"}},
+             {"HOST", {other, restart_with_fetched_file(facts, "root@n1:HOST")}},
+             {"HOST.rival-7", {facts.self, "pvecm config apply HOST.rival-7"}}}) {
+        Finding finding{.evidence = decode("stale_config 1 0 1 peer=1 what=replaced version=7\n"),
+                        .remedy = {step},
+                        .otherwise = {step}};
+        EXPECT_EQ(files_to_install(facts, finding), std::vector{path}) << step.command;
+        facts.config.errors = {{"another file", "first"}};
+        check_remedies(facts, finding);
+        EXPECT_EQ(finding.remedy.size() + finding.otherwise.size(), 2U) << step.command;
+        facts.config.errors = {{path, "first\nsecond\n"}};
+        check_remedies(facts, finding);
+        EXPECT_EQ(finding.remedy.size() + finding.otherwise.size(), 0U) << step.command;
+        ASSERT_EQ(finding.notes.size(), 1U);
+        EXPECT_TRUE(finding.notes.front().ends_with(": first"));
+    }
+}
+
+TEST(Remedies, AMemberThatCanWriteLeavesOrLosesItsFilesOnlyAsASecondChoice) {
+    for (const std::string hint : {"leave", "replace"}) {
+        Facts facts = cluster_of(3);
+        facts.present.events = decode(
+            "stale_config 1 0 1 peer=1 via=2 what=rival version=5 newer=5 text=" + hint + '\n');
+        const auto choices = [&facts] {
+            const auto problems = assess(facts).problems;
+            const auto rival = std::ranges::find(problems, Cause::kRivalConfig, &Finding::cause);
+            return std::pair(rival->remedy.size(), rival->otherwise.size());
+        };
+        EXPECT_EQ(choices(), std::pair(0UL, 1UL)) << hint;
+        facts.replicas[0].reason = "unlisted";
+        EXPECT_EQ(choices(), std::pair(1UL, 0UL)) << hint;
+        facts.replicas[0].reason = "none";
+        facts.nodes[1].member = false;  // so this node writes apart from the cluster
+        EXPECT_EQ(choices(), std::pair(1UL, 0UL)) << hint;
     }
 }
 

@@ -85,6 +85,7 @@ TEST(Health, AKeeperGivesUpItsDatabaseBeforeItsWaitEnds) {
     const std::string with_config = rejoin_with_config(false, "node2:/c", "/c");
     EXPECT_TRUE(with_config.ends_with(
         "mv /c.kept /c && systemctl start corosync && systemctl start pve-cluster"));
+    EXPECT_LT(with_config.find("totemd -t -c /c.kept"), with_config.find("systemctl stop"));
     EXPECT_LT(with_config.find("config.db*"), with_config.find("stop corosync"));
 }
 

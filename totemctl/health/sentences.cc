@@ -403,11 +403,13 @@ std::string Sentences::advice(const ::health::Finding& finding) const {
 std::string Sentences::condition(const ::health::Finding& finding) const {
     const bool starts = finding.cause == Cause::kReadOnly && !finding.remedy.empty() &&
                         finding.remedy.front().command.ends_with("systemctl start cfsd");
-    return starts ? "" : filled(problem_of(finding).condition, finding);
+    const ::health::Problem row = problem_of(finding);
+    return starts ? "" : filled(finding.swapped ? row.otherwise : row.condition, finding);
 }
 
 std::string Sentences::second_condition(const ::health::Finding& finding) const {
-    return filled(problem_of(finding).otherwise, finding);
+    return finding.swapped ? "Only if nothing else helps, since the node is a working member"
+                           : filled(problem_of(finding).otherwise, finding);
 }
 
 std::string Sentences::place(const ::health::Step& step) const {
@@ -418,6 +420,9 @@ Lines Sentences::what_to_do(const ::health::Finding& finding) const {
     Lines lines;
     if (std::string text = advice(finding); !text.empty()) {
         lines.push_back(std::move(text));
+    }
+    for (const std::string& note : finding.notes) {
+        lines.push_back(printable_path(note));
     }
     const auto warn = [&](const ::health::Step& step) {
         if (step.command == "pvecm leave") {

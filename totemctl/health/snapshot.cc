@@ -13,6 +13,7 @@
 #include "health/timeline.h"
 #include "totem/core/setting_keys.h"
 #include "totem/host/thread_shortage.h"
+#include "totemctl/health/config_probe.h"
 #include "totemctl/health/facts_reader.h"
 #include "totemctl/health/load.h"
 #include "totemctl/health/mount_probe.h"
@@ -137,6 +138,7 @@ void SnapshotSource::check_starts(Snapshot& snapshot) {
     const bool all_run = snapshot.ring.view && snapshot.files.reason != kCfsdNotRunning;
     if (all_run && now < next_check_ && host.running == checked_.running) {
         host.daemons = checked_.daemons;
+        host.cycle = checked_.cycle;
         host.next = checked_.next;
         host.backup = checked_.backup;
         host.name_at_boot = checked_.name_at_boot;
@@ -171,6 +173,9 @@ Snapshot SnapshotSource::take() {
         check_starts(snapshot);
     }
     snapshot.health = assess(snapshot.facts);
+    if (probe_config_files(sources_, snapshot)) {
+        snapshot.health = assess(snapshot.facts);
+    }
     // A name server may be slow, so it is asked only if its answer is printed.
     if (is_this_host(sources_) && std::ranges::any_of(snapshot.health.problems, copies_a_file)) {
         snapshot.facts.host.logins =

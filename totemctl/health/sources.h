@@ -37,6 +37,7 @@ struct Sources {
     // False on a host with only the ring daemon, as under pmxcfs or Pacemaker. It then has neither
     // cfsd nor our pvecm, and /etc/pve is never touched.
     bool whole_stack = true;
+    std::size_t seal_bytes = 0;  // as in totem::config::ResolveOptions, for the check of a file
     std::string config_path = "/etc/corosync/corosync.conf";
     std::string shared_config_path = "/etc/pve/corosync.conf";
     std::string cfsd_socket{cfs::control::kDefaultSocket};

@@ -12,6 +12,7 @@
 #include "totem/host/boot.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/probe.h"
+#include "totemctl/health/cycle_probe.h"
 #include "totemctl/health/load.h"
 #include "totemctl/health/mount_probe.h"
 
@@ -64,6 +65,7 @@ void read_properties(const Sources& sources, Settings unit, DaemonFacts& daemon)
     std::int64_t started_us = 0;
     std::istringstream(unit["NRestarts"]) >> daemon.restarts;
     std::istringstream(unit["ExecMainStartTimestampMonotonic"]) >> started_us;
+    daemon.never_started = started_us == 0;
     daemon.started_ago = ::health::to_millis(std::chrono::steady_clock::now().time_since_epoch() -
                                              std::chrono::microseconds(started_us));
     // The records tell more about a signal.
@@ -182,6 +184,11 @@ void probe_starts(const Sources& sources, ::health::Facts& facts) {
     }
     if (sd_booted() > 0) {
         host.name_at_boot = host.stored_name;
+        if (const auto cycle = probe_ordering_cycle()) {
+            host.cycle = *cycle;
+        } else if (!host.daemons.empty()) {
+            host.daemons.front().check_hung = true;
+        }
     }
 }
 

@@ -8,7 +8,8 @@
 
 namespace totemctl::health {
 
-// Fills `daemons`, `next` and `name_at_boot` of facts.host, after the rest of `facts` is known.
+// Fills `daemons`, `cycle`, `next` and `name_at_boot` of facts.host, after the rest of `facts` is
+// known.
 void probe_starts(const Sources& sources, ::health::Facts& facts);
 
 // Lines of NAME=VALUE.

@@ -9,12 +9,12 @@ from health_rows.table import row
 from machines import CONF, SHARED_CONF
 
 
-def hang_disks(t, nodes, milliseconds=600000):
+def hang_disks(t, nodes, milliseconds=600000, write="date >/etc/pve/file"):
     for node in nodes:
         t.slow_disk(node, "cfsd", "/var/lib/pve-cluster")
     for node in nodes:
         t.lab.write(node, "/run/slow_disk", "%d\n" % milliseconds)
-    stop_writing = repeat(t, 1, "date >/etc/pve/file")
+    stop_writing = repeat(t, 1, write)
     return lambda: [stop_writing(), *(t.lab.run(node, "rm", "/run/slow_disk") for node in nodes)]
 
 
@@ -145,6 +145,18 @@ def writes_wait_for_two_disks(t):
 @row({1: "slow_disk/writes", 2: "slow_disk/writes"}, remedy=False, edit=r"s/votequorum/&\n  files_follow_quorum: yes/")
 def writes_wait_for_two_disks_with_backlogs(t):
     return hang_disks(t, [2, 3])
+
+
+@row({1: "long_gap/disks"}, remedy=False, edit=r"s/votequorum/&\n  files_follow_quorum: yes/")
+def only_ha_writes_for_half_a_minute(t):
+    t.side_effects = {"writes_fail", "writes_slow"}
+    lock = "/etc/pve/priv/lock/ha_agent_node1_lock"
+    t.lab.shell(1, "mkdir -p %s; date >/etc/pve/file" % lock)
+    lift = hang_disks(t, [2, 3], write="date >>/etc/pve/file")  # emptying a file would be answered from memory too
+    repeat(t, 1, "touch -c %s; sleep 11" % lock)  # the first write times out after 25 s, and the next waits on
+    t.assertIn("resets no node", t.expect(1, "long_gap/disks")["readings"][0])
+    t.assertNotIn("HA resets", t.text(1))
+    return lift
 
 
 @row({1: "writes_fail", 2: "writes_fail"}, remedy=False)

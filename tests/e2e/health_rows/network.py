@@ -170,6 +170,17 @@ def a_switch_drops_bursts(t):
     return lambda: [stop_writing(), t.lab.lab("heal")]
 
 
+@row({3: "silent"}, remedy=False, daemons=("totemd",), edit="s/udpu/udp/")
+def another_multicast_port(t):
+    def load(script):
+        t.systemctl(3, "stop", "totemd")
+        t.lab.shell(3, script + "; rm /var/lib/corosync/*")
+        t.systemctl(3, "start", "totemd")
+    load(r"cp {0} /run/conf; sed -i 's/^totem {{/&\n interface {{\n mcastport: 5999\n }}/' {0}".format(CONF))
+    t.assertRegex(t.expect(3, "silent")["advice"], "compare mcastport and mcastaddr .* 5999 as the port of network 0")
+    return lambda: load("cp /run/conf " + CONF)
+
+
 @row({3: "other_transport"}, remedy=False, daemons=("totemd",), edit="s/udpu/knet/")
 def a_file_of_corosync_2_is_read_as_udp(t):
     def load(script):
