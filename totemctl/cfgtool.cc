@@ -134,6 +134,7 @@ void read_transports(const Map& map, Links& links) {
     if (const std::string transport = map.text("totem.transport"); !transport.empty()) {
         links.transport = transport;
     }
+    links.has_rrp_mode = !map.text("totem.rrp_mode").empty();
     for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
         const std::string transport =
             map.text("totem.interface." + std::to_string(link) + ".knet_transport");

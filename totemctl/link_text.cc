@@ -67,6 +67,26 @@ std::string detail_text(const Links& links, const corosync_cfg_node_status_v1& n
     return text;
 }
 
+// The line of corosync 2, the only one with RRP, which monitors of such clusters look for. A node
+// that is off makes no ring faulty, since another ring does not reach it either.
+std::string ring_status(const Links& links, std::size_t link) {
+    if (!links.has_rrp_mode || is_knet(links)) {
+        return {};
+    }
+    const auto is_cut = [&](const corosync_cfg_node_status_v1& node) {
+        const auto path = links.paths.find({node.nodeid, link});
+        const auto fault = path == links.paths.end() ? std::nullopt : path->second.in.fault;
+        const auto& status = node.link_status[link];
+        return fault == "interface_down" || (!is_self(links, node) && node.reachable != 0 &&
+                                             status.enabled != 0 && status.connected == 0);
+    };
+    const std::string number = std::to_string(link);
+    return "\tstatus\t= " +
+           (std::ranges::any_of(links.nodes, is_cut)
+                ? "Marking ringid " + number + " interface " + address_on(links, link) + " FAULTY\n"
+                : "ring " + number + " active with no faults\n");
+}
+
 std::string digits(const Links& links, std::size_t link) {
     std::string text;
     for (const auto& node : links.nodes) {
@@ -159,7 +179,7 @@ std::string links_text(const Links& links, bool brief) {
         text += "LINK ID " + std::to_string(link) + ' ' + transport_of(links, link) +
                 "\n\taddr\t= " + address_on(links, link) + '\n' +
                 (brief ? "\tstatus\t= " + digits(links, link) + '\n'
-                       : "\tstatus:\n" + lines(links, link));
+                       : ring_status(links, link) + "\tstatus:\n" + lines(links, link));
     }
     return text;
 }

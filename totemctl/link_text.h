@@ -22,6 +22,7 @@ struct Links {
     std::vector<corosync_cfg_node_status_v1> nodes = {};      // all, this one too, by id
     // By node id and link. Empty with corosync and with older versions of totemd.
     std::map<std::pair<std::uint32_t, std::size_t>, PathDetail> paths = {};
+    bool has_rrp_mode = false;
 };
 
 // Per link: its state towards each node, one to a line, or as one digit in `brief`.

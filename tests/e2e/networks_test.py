@@ -251,6 +251,13 @@ class Manual(NetworksTest):
             wait_for("node %d receives messages by multicast on network %d" % (node, network),
                      lambda: self.multicasts(node)[network] > before[node][network] + 200, 60)
 
+    def wait_ring_status(self, faulty=None):
+        """As a monitor for corosync 2 reads it."""
+        wanted = ["Marking ringid %d interface %s FAULTY" % (k, self.lab.address(1, k)) if k == faulty
+                  else "ring %d active with no faults" % k for k in (0, 1)]
+        wait_for("the status %s" % wanted, lambda: wanted == re.findall(
+            r"status\s*=\s*(\S.+)", self.lab.run(1, harness.client("totemctl"), "cfg", "-s")), 30)
+
     def test_both_rings_carry_frames_and_either_may_fail(self):
         [(_, text)] = shown.BLOCK.findall(shown.sections(shown.read("docs/admin/networks.md"))["RRP"])
         self.begin(lambda _: text, secauth=True)
@@ -258,8 +265,10 @@ class Manual(NetworksTest):
             self.count_multicasts(node)
         self.wait_multicasts(0, 1)
         for network in (0, 1):
+            self.wait_ring_status()
             self.on(network, "blackout")
             self.wait_network(network, DEAD)
+            self.wait_ring_status(faulty=network)
             self.wait_multicasts(1 - network)
             self.recover()
             self.wait_multicasts(0, 1)

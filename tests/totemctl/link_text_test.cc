@@ -51,6 +51,24 @@ TEST(TotemctlLinkText, LinksOfKnet) {
               "LINK ID 1 sctp\n\taddr\t= 10.81.1.11\n\tstatus\t= n31\n");
 }
 
+TEST(TotemctlLinkText, WithRrpModeEachRingHasTheStatusLineOfCorosync2) {
+    Links links{.self = NodeId{1},
+                .transport = "udp",
+                .nodes = {node(1, true, 2), node(2, true, 2), node(3, false, 2)},
+                .has_rrp_mode = true};
+    const auto has = [&links](const std::string& line) {
+        return links_text(links, false).find("\tstatus\t= " + line + '\n') != std::string::npos;
+    };
+    EXPECT_TRUE(has("ring 0 active with no faults") && has("ring 1 active with no faults"));
+    links.nodes[1].link_status[1].connected = 0;
+    EXPECT_TRUE(has("ring 0 active with no faults"));
+    EXPECT_TRUE(has("Marking ringid 1 interface 10.81.1.11 FAULTY"));
+    links.paths[{3, 0}].in.fault = "interface_down";
+    EXPECT_TRUE(has("Marking ringid 0 interface 10.81.0.11 FAULTY"));
+    links.has_rrp_mode = false;
+    EXPECT_EQ(links_text(links, false).find("status\t="), std::string::npos);
+}
+
 TEST(TotemctlLinkText, WithSeveralNetworksOfUdpTheAddressIsThisHosts) {
     const auto text_with = [](unsigned networks) {
         Links links{.self = NodeId{1},
