@@ -138,10 +138,12 @@ int run_explain(Arguments& arguments) {
 }
 
 int run_health(Arguments& arguments) {
-    if (const auto exit_status = read_options(arguments, {}, "").exit_status) {
-        return *exit_status;
+    const HealthOptions options =
+        read_options(arguments, {{"json", no_argument, nullptr, kJson}}, " [--json]");
+    if (options.exit_status) {
+        return *options.exit_status;
     }
-    const health::Verdict verdict = health_verdict(take_snapshot());
+    const health::Verdict verdict = health_verdict(take_snapshot(), arguments.json());
     std::cout << verdict.text;
     return verdict.exit_status;
 }

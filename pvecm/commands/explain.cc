@@ -13,6 +13,8 @@ namespace pvecm {
 
 namespace {
 
+constexpr Parameter kPrintJson{"json", Format::kFlag, "Print JSON."};
+
 totemctl::health::Snapshot take_snapshot(Context& context) {
     return totemctl::health::SnapshotSource(sources_of(context)).take();
 }
@@ -48,8 +50,8 @@ int run_explain(Context& context, const Values& values) {
     return snapshot.exit_status();
 }
 
-int run_health(Context& context, const Values& /*values*/) {
-    const totemctl::health::Verdict verdict = health_verdict(take_snapshot(context));
+int run_health(Context& context, const Values& values) {
+    const auto verdict = health_verdict(take_snapshot(context), values.flag("json"));
     context.out << verdict.text;
     return verdict.exit_status;
 }
@@ -67,8 +69,8 @@ int run_metrics(Context& context, const Values& values) {
     return kDone;
 }
 
-template <ScreenLines (*Show)(const totemctl::health::Snapshot&)>
-int run_view(Context& context, const Values& /*values*/) {
+template <auto Show, auto ShowJson>
+int run_view(Context& context, const Values& values) {
     if (!require_cluster(context)) {
         return kFailed;
     }
@@ -76,6 +78,10 @@ int run_view(Context& context, const Values& /*values*/) {
     if (!snapshot.ring.view) {
         context.err << "the ring daemon does not run or does not answer: see pvecm explain\n";
         return kRefused;
+    }
+    if (values.flag("json")) {
+        context.out << ShowJson(snapshot);
+        return kDone;
     }
     // The terminal wraps the lines, so that a command in them can be copied.
     context.out << Screen{.colour = Screen::of_stdout(context.terminal).colour}.printed(
@@ -89,21 +95,21 @@ Command link_status_command() {
     return {"link status",
             "Show state, round trip and loss of each link from this node, and what to do about a "
             "bad one.",
-            {},
-            run_view<links_view>};
+            {.options = {kPrintJson}},
+            run_view<links_view, links_view_json>};
 }
 
 Command qdevice_status_command() {
     return {"qdevice status",
             "Show for which members the quorum device votes, and what to do if it does not.",
-            {},
-            run_view<device_view>};
+            {.options = {kPrintJson}},
+            run_view<device_view, device_view_json>};
 }
 
 Command explain_command() {
     return {"explain",
             "Say what is wrong now and what to do, and why the membership changed.",
-            {.options = {{"json", Format::kFlag, "Print JSON."},
+            {.options = {kPrintJson,
                          {"last", Format::kInteger, "Show so many changes. The default is 10."},
                          {"without", Format::kText,
                           "Say only whether the named node can be rebooted now; exit 0 if so."}}},
@@ -113,7 +119,7 @@ Command explain_command() {
 Command health_command() {
     return {"health",
             "Print one line for monitoring, and exit with 0 (OK), 1 (warning) or 2 (critical).",
-            {},
+            {.options = {kPrintJson}},
             run_health};
 }
 

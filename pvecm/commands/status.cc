@@ -26,7 +26,7 @@ namespace pvecm {
 namespace {
 
 // The first block of Proxmox's pvecm, from this host's corosync.conf. Empty if that is unreadable.
-std::string cluster_information(const Context& context) {
+std::string cluster_information(const Context& context, bool json) {
     const auto text = read_text(context.config.path());
     const auto file =
         totem::host::parse_on_host(text ? *text : "", context.config.path(), "").draft;
@@ -34,6 +34,11 @@ std::string cluster_information(const Context& context) {
         return {};
     }
     const totem::config::TotemConfig& totem = file->totem;
+    if (json) {
+        return totemctl::health::json_output({{"cluster_name", totem.cluster_name},
+                                              {"config_version", totem.config_version},
+                                              {"transport", to_string(totem.transport)}});
+    }
     return "Cluster information\n-------------------\nName:             " +
            totem::printable_text(totem.cluster_name) +
            "\nConfig Version:   " + std::to_string(totem.config_version) +
@@ -42,14 +47,22 @@ std::string cluster_information(const Context& context) {
 }
 
 // The defaults of missing lines come from the state directory, whose disk may hang.
-void print_cluster_information(Context& context) {
-    totem::process::Probe probe([&context] { return cluster_information(context); });
+std::string probe_cluster_information(Context& context, bool json) {
+    totem::process::Probe probe([&] { return cluster_information(context, json); });
     if (const auto outcome = probe.wait(std::chrono::seconds(5)); outcome && outcome->status == 0) {
-        context.out << outcome->output << std::flush;
-    } else {
-        context.err
-            << "no cluster information: corosync.conf or the state directory does not answer\n";
+        return outcome->output;
     }
+    context.err << "no cluster information: corosync.conf or the state directory does not answer\n";
+    return {};
+}
+
+nlohmann::ordered_json cluster_json(Context& context) {
+    auto json =
+        nlohmann::ordered_json::parse(probe_cluster_information(context, true), nullptr, false);
+    if (!json.is_object()) {
+        json = {{"cluster_name", nullptr}, {"config_version", nullptr}, {"transport", nullptr}};
+    }
+    return json;
 }
 
 constexpr const char* kFromMemory =
@@ -112,7 +125,7 @@ int run_status(Context& context, const Values& values) {
         return look(context).exit_code;
     }
     if (!values.flag("json")) {
-        print_cluster_information(context);
+        context.out << probe_cluster_information(context, false) << std::flush;
     }
     totemctl::health::Snapshot snapshot;
     const Looked looked = look_with_problems(context, snapshot);
@@ -122,6 +135,7 @@ int run_status(Context& context, const Values& values) {
     }
     if (values.flag("json")) {
         auto json = known ? totemctl::status_json(*looked.view) : nlohmann::ordered_json::object();
+        json.update(cluster_json(context));
         json.update(health_json(snapshot));
         if (const FilesStatus& files = snapshot.files; !files.follows_why.empty()) {
             json["files"]["follow_quorum"] = {{"on", files.follows_quorum},

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <iterator>
 #include <map>
+#include <nlohmann/json.hpp>
 
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/explanation.h"
@@ -271,6 +272,52 @@ std::string device_cell(health::Device device) {
     return "corosync-qdevice does not run, or does not answer";
 }
 
+const char* device_word(const health::NodeFacts& node) {
+    switch (node.device) {
+        case health::Device::kVotes:
+            return "votes";
+        case health::Device::kNoVote:
+            return "no_vote";
+        case health::Device::kWaiting:
+            return "waiting";
+        case health::Device::kSilent:
+            return "silent";
+        case health::Device::kDown:
+        case health::Device::kNone:
+            break;
+    }
+    return node.member ? "down" : "unknown";
+}
+
+nlohmann::ordered_json node_json(const health::NodeFacts& node) {
+    return {{"id", totem::raw(node.id)},
+            {"name", node.name},
+            {"member", node.member},
+            {"asleep", node.asleep}};
+}
+
+nlohmann::ordered_json link_json(const health::NodeFacts& node, const health::Path& path) {
+    const auto or_null = [](const health::Number& number) {
+        return number ? nlohmann::ordered_json(*number) : nlohmann::ordered_json();
+    };
+    return {{"link", path.network.value_or(0)},
+            {"to", node_json(node)},
+            {"state", path.state.text},
+            {"latency_us", or_null(path.latency_us)},
+            {"loss_in_percent", or_null(path.loss_in)},
+            {"loss_out_percent", or_null(path.loss_out)},
+            {"mtu", or_null(path.mtu_in ? path.mtu_in : path.mtu_out)}};
+}
+
+template <typename Wanted>
+nlohmann::ordered_json lasting_json(const Snapshot& snapshot, const Wanted& wanted) {
+    auto list = nlohmann::ordered_json::array();
+    for (const health::Finding* finding : lasting(snapshot, wanted)) {
+        list.push_back(problem_json(snapshot, *finding));
+    }
+    return list;
+}
+
 }  // namespace
 
 ScreenLines watch_view(const Snapshot& snapshot, bool figures, const Screen& screen) {
@@ -366,6 +413,38 @@ ScreenLines device_view(const Snapshot& snapshot) {
     std::ranges::copy(aligned(rows), std::back_inserter(lines));
     add_remedies(lines, say, lasting(snapshot, concerns_device));
     return lines;
+}
+
+std::string links_view_json(const Snapshot& snapshot) {
+    auto links = nlohmann::ordered_json::array();
+    for (const health::NodeFacts& node : snapshot.facts.nodes) {
+        for (const auto* path : shown_paths(snapshot, node)) {
+            links.push_back(link_json(node, *path));
+        }
+    }
+    return totemctl::health::json_output({{"node_id", totem::raw(snapshot.facts.self)},
+                                          {"links", links},
+                                          {"findings", lasting_json(snapshot, concerns_links)}});
+}
+
+std::string device_view_json(const Snapshot& snapshot) {
+    const health::Facts& facts = snapshot.facts;
+    const bool configured = facts.votes.device != 0 || !facts.votes.device_host.empty();
+    auto nodes = nlohmann::ordered_json::array();
+    for (const health::NodeFacts& node : facts.nodes) {
+        if (configured && !facts.device.paused) {
+            nodes.push_back(node_json(node));
+            nodes.back()["device"] = device_word(node);
+        }
+    }
+    return totemctl::health::json_output({{"configured", configured},
+                                          {"paused", facts.device.paused},
+                                          {"note", totemctl::health::paused_device_note(snapshot)},
+                                          {"host", facts.votes.device_host},
+                                          {"votes", facts.votes.device},
+                                          {"quorate", facts.votes.quorate},
+                                          {"nodes", nodes},
+                                          {"findings", lasting_json(snapshot, concerns_device)}});
 }
 
 }  // namespace pvecm

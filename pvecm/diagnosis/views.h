@@ -14,5 +14,8 @@ namespace pvecm {
 [[nodiscard]] ScreenLines summary_view(const totemctl::health::Snapshot& snapshot);
 [[nodiscard]] ScreenLines links_view(const totemctl::health::Snapshot& snapshot);
 [[nodiscard]] ScreenLines device_view(const totemctl::health::Snapshot& snapshot);
+// The same two for scripts.
+[[nodiscard]] std::string links_view_json(const totemctl::health::Snapshot& snapshot);
+[[nodiscard]] std::string device_view_json(const totemctl::health::Snapshot& snapshot);
 
 }  // namespace pvecm

@@ -1,11 +1,13 @@
 // pvecm explain, metrics and status --watch on an invented cluster.
 #include <chrono>
+#include <nlohmann/json.hpp>
 #include <thread>
 
 #include <gtest/gtest.h>
 
 #include "pvecm/diagnosis/views.h"
 #include "tests/pvecm/fakes.h"
+#include "totemctl/health/cycle_probe.h"
 #include "totemctl/health/snapshot.h"
 #include "totemctl/health/verdicts.h"
 
@@ -57,6 +59,56 @@ TEST(Explain, SaysWhyThereIsNoQuorum) {
                "into pve3 or out of pve1, or another machine with the address of pve3.\n"});
     EXPECT_EQ(program.run({"explain", "--json"}), 2);
     expect_in(program.out, {R"("cause": "wrong_key")", R"("heard_ms": 89900)"});
+}
+
+TEST(Explain, EachViewHasJsonWithTheSameExitStatus) {
+    Program program;
+    split(program);
+    write_file(program.config.path(),
+               "totem {\nversion: 2\ncluster_name: c\nconfig_version: 4\ntransport: udpu\n}\n");
+    const auto json_of = [&program](std::vector<std::string> words) {
+        const int status = program.run(words);
+        words.emplace_back("-json");
+        EXPECT_EQ(program.run(words), status);
+        return nlohmann::json::parse(program.out);
+    };
+    auto json = json_of({"status"});
+    EXPECT_EQ(json["cluster_name"], "c");
+    EXPECT_EQ(json["config_version"], 4);
+    EXPECT_EQ(json["transport"], "udpu");
+    json = json_of({"health"});
+    EXPECT_EQ(json["status"], "CRITICAL");
+    EXPECT_EQ(json["level"], 2);
+    EXPECT_EQ(json["problems"][0]["cause"], "no_quorum");
+    json = json_of({"link", "status"});
+    EXPECT_EQ(json["links"], nlohmann::json::parse(R"([{"link": 1, "state": "up", "mtu": null,
+        "to": {"id": 3, "name": "pve3", "member": false, "asleep": false},
+        "latency_us": 250, "loss_in_percent": 25, "loss_out_percent": 0}])"));
+    EXPECT_EQ(json["findings"][0]["cause"], "one_way");
+    EXPECT_EQ(json_of({"qdevice", "status"})["configured"], false);
+    program.cluster.map["quorum.device.model"] = "net";
+    program.cluster.map["quorum.device.net.host"] = "qnetd";
+    json = json_of({"qdevice", "status"});
+    EXPECT_EQ(json["host"], "qnetd");
+    EXPECT_EQ(json["nodes"][0]["device"], "down");
+    EXPECT_EQ(json["nodes"][1]["device"], "unknown");
+}
+
+TEST(Explain, FindsTheOrderingCycleOfADaemonInTheWordsOfEachSystemd) {
+    using totemctl::health::cycle_in;
+    const std::string other =
+        "a.service: Found ordering cycle on b.service/start\n"
+        "a.service: Found dependency on a.service/start\n"
+        "a.service: Job b.service/start deleted to break ordering cycle starting with a/start\n";
+    const std::vector<std::string> cycle{"cfsd.service", "x.service", "corosync.service"};
+    EXPECT_TRUE(cycle_in(other).empty());
+    EXPECT_EQ(cycle_in(other + "cfsd.service: Found ordering cycle on x.service/start\n"
+                               "cfsd.service: Found dependency on corosync.service/start\n"
+                               "cfsd.service: Found dependency on cfsd.service/start\n"),
+              cycle);
+    EXPECT_EQ(cycle_in("cfsd.service: Found ordering cycle: x.service/start after "
+                       "corosync.service/start after cfsd.service/start - after x.service\n"),
+              cycle);
 }
 
 std::string explained(const std::string& present) {

@@ -171,8 +171,8 @@ Verdict start_verdict(const Snapshot& snapshot) {
     return lines.empty() ? Verdict{} : Verdict{one_line(lines) + '\n', 2};
 }
 
-Verdict health_verdict(const Snapshot& snapshot) {
-    constexpr std::array kLevels{"OK: ", "WARNING: ", "CRITICAL: "};
+Verdict health_verdict(const Snapshot& snapshot, bool json) {
+    constexpr std::array kLevels{"OK", "WARNING", "CRITICAL"};
     const Sentences say(snapshot);
     const ::health::Health& health = snapshot.health;
     const std::size_t count = health.problems.size() + health.warnings.size();
@@ -187,9 +187,18 @@ Verdict health_verdict(const Snapshot& snapshot) {
         text += count == 1 ? " See '" : " " + std::to_string(count - 1) + " more in '";
         text += say.tool() + " explain'.";
     }
+    const std::string level = kLevels.at(static_cast<std::size_t>(health.level()));
+    if (json) {
+        const nlohmann::ordered_json all = health_json(snapshot);
+        return {json_output({{"status", level},
+                             {"level", health.level()},
+                             {"text", text},
+                             {"problems", all["problems"]},
+                             {"warnings", all["warnings"]}}),
+                health.level()};
+    }
     std::ranges::replace(text, '|', '/');  // it starts a plugin's performance data
-    return {kLevels.at(static_cast<std::size_t>(health.level())) + text +
-                " | problems=" + std::to_string(health.problems.size()) +
+    return {level + ": " + text + " | problems=" + std::to_string(health.problems.size()) +
                 " warnings=" + std::to_string(health.warnings.size()) + '\n',
             health.level()};
 }

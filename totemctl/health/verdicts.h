@@ -14,7 +14,7 @@ struct Verdict {
 };
 
 // One line, and the exit status of a monitoring plugin.
-[[nodiscard]] Verdict health_verdict(const Snapshot& snapshot);
+[[nodiscard]] Verdict health_verdict(const Snapshot& snapshot, bool json = false);
 
 // Whether this node would come back after a reboot: 0 and no text, or 2 and why not.
 [[nodiscard]] Verdict start_verdict(const Snapshot& snapshot);
