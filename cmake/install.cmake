@@ -9,7 +9,7 @@ set(QUORATE_UNIT_DIR lib/systemd/system CACHE PATH "Where systemd's units go, be
 install(FILES packaging/systemd/quorum.target packaging/systemd/quorate-suspend.service
     DESTINATION ${QUORATE_UNIT_DIR})
 install(FILES packaging/systemd/before-ring.conf DESTINATION ${QUORATE_UNIT_DIR}/cfsd.service.d)
-install(FILES packaging/completion/pvecm packaging/completion/totem-sim
+install(FILES packaging/completion/pvecm packaging/completion/totemctl packaging/completion/totem-sim
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(FILES packaging/prometheus/quorate.rules.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/quorate/prometheus)
 install(TARGETS totemd cfsd totemctl RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -105,6 +105,7 @@ quorate_lab_test(e2e_released_state ${CMAKE_CURRENT_SOURCE_DIR}/released_state_t
 quorate_lab_test(e2e_host_files ${CMAKE_CURRENT_SOURCE_DIR}/host_files_test.py)
 quorate_lab_test(e2e_pvecm ${CMAKE_CURRENT_SOURCE_DIR}/pvecm_test.py)
 quorate_lab_test(e2e_callers ${CMAKE_CURRENT_SOURCE_DIR}/callers_test.py)
+quorate_lab_test(e2e_completion ${CMAKE_CURRENT_SOURCE_DIR}/completion_test.py)
 quorate_lab_test(e2e_busy_pvecm ${CMAKE_CURRENT_SOURCE_DIR}/busy_pvecm_test.py)
 quorate_lab_test(e2e_membership ${CMAKE_CURRENT_SOURCE_DIR}/membership_test.py)
 quorate_lab_test(e2e_keep_guests ${CMAKE_CURRENT_SOURCE_DIR}/keep_guests_test.py)
