@@ -52,7 +52,7 @@ class Table(health_lab.HealthTest):
                   if "only as the cause of a change" not in found[2]}
         planted = {re.match(r"\w+", kind).group() for row in ROWS for kind in row.seen.values()}
         self.assertEqual(planted - causes, set())
-        tests = "".join(path.read_text() for pattern in ("e2e/*_test.py", "cfs/daemon/*.cc")
+        tests = "".join(path.read_text() for pattern in ("e2e/*_test.py", "interop/*_test.py", "cfs/daemon/*.cc")
                         for path in source.glob("tests/" + pattern))
         self.assertEqual({cause for cause in causes - planted if not re.search(r'"%s[/"]' % cause, tests)}, set())
 

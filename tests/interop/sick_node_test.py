@@ -104,6 +104,7 @@ class FlappingLine(unittest.TestCase):
             harness.wait_text("the explanation",
                               lambda: " ".join(lab.run(2, lab.program(2, "pvecm"), "explain", check=False).split()),
                               "node3 is in quarantine, out of the ring, because contact with it keeps breaking off", 10)
+            self.assertIn('"flapping"', lab.run(2, lab.program(2, "pvecm"), "explain", "-json", check=False))
             played.result()
             harness.record("another try", "node 3", "gap %.1f s" % lab.gap(3))
             self.assertLess(lab.gap(3), 60)
