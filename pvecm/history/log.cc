@@ -139,6 +139,25 @@ class LogOutput {
     std::size_t action_width_ = 0;
 };
 
+// Otherwise an empty answer would seem to clear that author.
+void warn_of_unknown_authors(Run& run, const std::string& path) {
+    cfs::control::HistoryFilter anyone = run.filter;
+    anyone.by.clear();
+    bool found = false;
+    const auto searched = run.history.search(path, anyone, [&](const FileVersion& version) {
+        found = passes(version, anyone) && version.action != cfs::control::action::kFound &&
+                !version.author.is_known();
+        return !found;
+    });
+    if (!searched) {
+        run.context.err << "Cannot tell whether all changes have an author: "
+                        << searched.error().text << '\n';
+    } else if (found) {
+        run.context.err << "Some changes have no known author, and are not shown. Leave out -by "
+                           "to see them, or ask another node with -node.\n";
+    }
+}
+
 }  // namespace
 
 int print_log(Run& run) {
@@ -182,6 +201,9 @@ int print_log(Run& run) {
         return status;
     }
     output.finish(more);
+    if (!run.filter.by.empty() && !more) {
+        warn_of_unknown_authors(run, named.path);
+    }
     return run.end_output();
 }
 

@@ -306,6 +306,8 @@ class ThreeNodes(AuthorsTest):
         self.in_mount(1, "echo 3 | tee a; echo 1 >b")
         self.wait_authors(1, ["a"], [author("tee"), None, author("sh")])
         self.wait_authors(3, ["a"], [author("tee"), None])
+        self.assertIn("Some changes have no known author", self.pvecm(1, "log", "-by", "sed", "a"))
+        self.assertNotIn("no known author", self.pvecm(1, "log", "-by", "sed", "b"))
         self.spread(1, 2)
         for node in "1", "2":
             self.assertEqual(self.lab.run(2, released + "/pvecm", "log", "a", "-node", node).count(" a@"), 3)
