@@ -185,13 +185,21 @@ std::string maintenance_refusal(const Context& context, const Request& request) 
     const nlohmann::json asked = field("node_request", "maintenance");
     const std::string commands = text_or_empty(directory + "/crm_commands");
     const std::string queued = "enable-node-maintenance " + request.from;
+    // A guest that has yet to return keeps the name too.
+    const auto is_away = [&request](const nlohmann::json& guest) {
+        return guest.contains("maintenance_node") && guest["maintenance_node"] == request.from;
+    };
+    const bool has_guests = status.contains("service_status");
     if ((asked.is_null() || asked == 0 || asked == false) &&
+        !(has_guests &&
+          std::any_of(status["service_status"].begin(), status["service_status"].end(), is_away)) &&
         field("node_status", "") != "maintenance" &&
         std::ranges::count(parts_of(commands, "\n"), queued) == 0) {
         return {};
     }
     return "This node is in HA's maintenance mode, which would stay under the old name, so that "
-           "its guests would never return. While HA is armed, end it:\n"
+           "its guests would never return. If you have disarmed HA, first run 'ha-manager "
+           "crm-command arm-ha'. While HA is armed, end it:\n"
            "    ha-manager crm-command node-maintenance disable " +
            totem::shell_word(request.from) +
            "\n  Wait until 'ha-manager status' no longer shows it, and the guests are back.";

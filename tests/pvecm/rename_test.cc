@@ -202,6 +202,7 @@ TEST_F(Rename, RefusesANodeInMaintenanceEvenIfHaIsDisarmed) {
     const std::string disarmed = R"({"disarm": {"mode": "ignore", "state": "disarmed"}, )";
     const std::string way_out = "\n    ha-manager crm-command node-maintenance disable uno\n";
     for (const char* mode : {R"("node_request": {"uno": {"maintenance": 1}}})",
+                             R"("service_status": {"vm:1": {"maintenance_node": "uno"}}})",
                              R"("node_status": {"uno": "maintenance"}})"}) {
         put("pve/ha/manager_status", disarmed + mode);
         EXPECT_PRED2(says, refusal(), way_out);
