@@ -70,7 +70,7 @@ class FirstSteps(unittest.TestCase):
         self.script("packaging/compilers", "echo 3")
         said = self.output("./check", "--fast")
         self.assertRegex(said, "apt-get install .*libgtest-dev")
-        self.assertNotRegex(said, "systemd|clang|nftables|debootstrap")
+        self.assertNotRegex(said, r"(?<!lib)systemd|clang|nftables|debootstrap")
         self.assertRegex(said, "cmake --build .* -j3 ")
 
     def test_the_kind_test_installs_all_that_tests_need(self):

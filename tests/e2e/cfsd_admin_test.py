@@ -94,7 +94,7 @@ class Damaged(files.FilesTest):
         self.lab.run(3, "python3", "-c", "import sys; f = open(sys.argv[1], 'r+b'); "
                      "f.seek(f.read().index(b'Q' * 500) + 100); f.write(b'z')", files.DATABASE)
         self.start(3)
-        self.assertIn("damaged: the content does not match its digest", self.log(3))
+        self.assertIn("damaged: a row of the journal does not match its checksum", self.log(3))
         self.wait_writable([1, 2, 3])
         self.assertEqual(self.read(3, "f"), "Q" * 500)
 
