@@ -87,17 +87,24 @@ class LogOutput {
         }
     }
 
-    void finish(bool more) {
+    void finish(bool more, bool unknown_authors) {
         print_held();
         std::ostream& out = run_->context.out;
         if (json_) {
             out << (printed_ == 0 ? "{\n  \"changes\": []" : "\n  ]")
-                << ",\n  \"more\": " << (more ? "true" : "false") << "\n}\n";
-        } else if (printed_ == 0) {
+                << ",\n  \"more\": " << (more ? "true" : "false")
+                << (unknown_authors ? ",\n  \"unknown_authors\": true" : "") << "\n}\n";
+            return;
+        }
+        if (printed_ == 0) {
             const bool all = run_->filter == cfs::control::HistoryFilter{};
             out << (all ? "No changes are recorded.\n" : "No such changes are recorded.\n");
         } else if (more) {
             out << "There are more: -limit 0 shows all.\n";
+        }
+        if (unknown_authors) {
+            run_->context.err << "Some changes have no known author, and are not shown. Leave out "
+                                 "-by to see them, or ask another node with -node.\n";
         }
     }
 
@@ -139,8 +146,8 @@ class LogOutput {
     std::size_t action_width_ = 0;
 };
 
-// Otherwise an empty answer would seem to clear that author.
-void warn_of_unknown_authors(Run& run, const std::string& path) {
+// Whether -by has left out changes that may be that author's.
+FileHistory::Result<bool> has_unknown_authors(Run& run, const std::string& path) {
     cfs::control::HistoryFilter anyone = run.filter;
     anyone.by.clear();
     bool found = false;
@@ -150,12 +157,9 @@ void warn_of_unknown_authors(Run& run, const std::string& path) {
         return !found;
     });
     if (!searched) {
-        run.context.err << "Cannot tell whether all changes have an author: "
-                        << searched.error().text << '\n';
-    } else if (found) {
-        run.context.err << "Some changes have no known author, and are not shown. Leave out -by "
-                           "to see them, or ask another node with -node.\n";
+        return totem::Unexpected{searched.error()};
     }
+    return found;
 }
 
 }  // namespace
@@ -200,10 +204,12 @@ int print_log(Run& run) {
         status != kDone) {
         return status;
     }
-    output.finish(more);
-    if (!run.filter.by.empty() && !more) {
-        warn_of_unknown_authors(run, named.path);
+    const auto unknown = run.filter.by.empty() ? FileHistory::Result<bool>(false)
+                                               : has_unknown_authors(run, named.path);
+    if (!unknown) {
+        return run.fail(unknown.error().text);
     }
+    output.finish(more, *unknown);
     return run.end_output();
 }
 

@@ -307,6 +307,7 @@ class ThreeNodes(AuthorsTest):
         self.wait_authors(1, ["a"], [author("tee"), None, author("sh")])
         self.wait_authors(3, ["a"], [author("tee"), None])
         self.assertIn("Some changes have no known author", self.pvecm(1, "log", "-by", "sed", "a"))
+        self.assertTrue(json.loads(self.pvecm(1, "log", "-json", "-by", "sed", "a"))["unknown_authors"])
         self.assertNotIn("no known author", self.pvecm(1, "log", "-by", "sed", "b"))
         self.spread(1, 2)
         for node in "1", "2":
