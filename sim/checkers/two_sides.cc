@@ -73,8 +73,8 @@ const char* TwoSides::excuse(std::uint32_t node, std::uint32_t other) const {
     if (has_missed_device_removal(node, other) || has_missed_device_removal(other, node)) {
         return "a half that has missed the removal of the device";
     }
-    const bool other_votes = votes_.allow_two_sides(nodes_[node], other) ||
-                             votes_.allow_two_sides(nodes_[other], node);
+    const bool other_votes =
+        votes_.allow_two_sides(nodes_[node], other) || votes_.allow_two_sides(nodes_[other], node);
     return other_votes ? "files with other votes" : nullptr;
 }
 

@@ -1,33 +1,56 @@
-// OtherReleases: notices a member whose release is too new or too old to write with, and ends the
-// epoch.
+// OtherReleases: notices a member whose release is too new or too old to write with, and has its
+// owner end the epoch.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "cfs/core/replica/exchange.h"
 
 namespace cfs::replication {
 
+template <typename Owner>
 class OtherReleases {
   public:
-    OtherReleases(Context& context, Group& group, Exchange& exchange,
-                  std::function<void()> end_epoch)
-        : context_(&context),
-          group_(&group),
-          exchange_(&exchange),
-          end_epoch_(std::move(end_epoch)) {}
+    OtherReleases(Owner& owner, Context& context, Group& group, Exchange& exchange)
+        : owner_(&owner), context_(&context), group_(&group), exchange_(&exchange) {}
 
-    void unreadable(NodeId sender, DecodeError error);
-    void met_format(NodeId node, Format announced);
-    void met_newer_format(NodeId node, std::string detail);
+    // A member that has used this format in this view uses no other. That would be damage.
+    void unreadable(NodeId sender, DecodeError error) {
+        const bool first = !group_->is_understood(sender);
+        if (first && error == DecodeError::kNewerFormat) {
+            met_newer_format(sender, "a message");
+        } else if (first && error == DecodeError::kUnknownFormat) {
+            met_format(sender, Format{});
+        } else {
+            context_->malformed(sender, to_string(error));
+        }
+    }
+
+    void met_newer_format(NodeId node, std::string detail) {
+        group_->met_newer_format();
+        owner_->end_epoch();
+        context_->notify(Notice::Kind::kNewerFormat, node, 0, std::move(detail));
+    }
+
+    // An older member stays one until its process leaves the group.
+    void met_format(NodeId node, Format announced) {
+        exchange_->formats().receive(node, announced);
+        std::vector<NodeId> older = exchange_->formats().older();
+        if (older.size() > group_->older().size()) {
+            owner_->end_epoch();
+            exchange_->repeat_hello();
+            context_->notify(Notice::Kind::kOlderRelease, node);
+        }
+        group_->set_older(std::move(older));
+    }
 
   private:
+    Owner* owner_;
     Context* context_;
     Group* group_;
     Exchange* exchange_;
-    std::function<void()> end_epoch_;
 };
 
 }  // namespace cfs::replication
