@@ -251,8 +251,9 @@ void DeferredRequests::create(fuse_req_t request, Place place, const fuse_file_i
         const std::lock_guard lock(mutex_);
         file = files_.create(monotonic_now(), *context_.inodes.view(),
                              {from_kernel(place.parent), place.name, pid, wall_clock()});
+        const auto is_gone = [this](const auto& each) { return !files_.find(each.first); };
         if (creators_.size() >= 2 * DeferredFiles::kFilesMax) {
-            std::erase_if(creators_, [this](const auto& each) { return !files_.find(each.first); });
+            std::erase_if(creators_, is_gone);
         }
         if (file) {
             creators_[file->inode] = opener_of(info);

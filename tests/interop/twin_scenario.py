@@ -1,4 +1,4 @@
-"""Reads the scenario files of totem-sim (docs/reference/scenario-format.md) that twin_gaps.py can play, and refuses all others.
+"""Reads the scenario files of totem-sim that twin_gaps.py can play, and refuses all others.
 
 Times are in seconds. A path is (network, sender, receiver).
 """

@@ -54,12 +54,13 @@ TEST(RejoinMessages, SurviveEncodingAndTrailingBytes) {
 }
 
 TEST(RejoinMessages, AreRefusedWhenCutShort) {
-    for (const auto& messages : {samples(), with_standings()}) {
-        for (const Message& message : messages) {
-            const auto bytes = encode(message);
-            for (std::size_t size = 0; size < bytes.size(); ++size) {
-                EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
-            }
+    auto messages = samples();
+    const auto more = with_standings();
+    messages.insert(messages.end(), more.begin(), more.end());
+    for (const Message& message : messages) {
+        const auto bytes = encode(message);
+        for (std::size_t size = 0; size < bytes.size(); ++size) {
+            EXPECT_FALSE(decode(std::span(bytes).first(size))) << size;
         }
     }
 }
