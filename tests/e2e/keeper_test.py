@@ -208,11 +208,11 @@ class Troubles(KeeperTest):
         lab.stop_daemons(1, ["totemd"])
         lab.shell(1, "rm /run/totemd.*")
         lab.shell(1, "setsid --fork %s -f </dev/null &>/dev/null" % os.path.join(harness.released(), "totemd"))
+        lab.wait_members([1], 60)  # for the release, that was a boot
         for _ in range(2):
-            lab.wait_members([1], 15)
             lab.stop_daemons(1, ["totemd"])
             lab.start_daemons(1, ["totemd"])
-        lab.wait_members([1], 15)
+            lab.wait_members([1], 15)
 
     def new_disk(self):
         lab = self.night()
