@@ -226,10 +226,10 @@ class Decisions(unittest.TestCase):
         def notes(conf="", more=""):
             self.write("corosync.conf", conf)
             return self.shell("fact=([n1.package]=quorate [n1.files]=cfsd [n1.proxmox]=yes [n1.differences]='%s')\n%s\n"
-                              "describe_differences; report" % (ids.replace("disk-wait ", ""), more))
-        self.assertRegex(notes(), r"\ANote: \[disk-wait\] .*quorum \{ files_disk_wait: 50 \}.*\Z")
-        self.assertIn("[disk-wait]", notes(more="fact[n1.package]=corosync fact[n1.differences]="))
-        self.assertIn("[disk-wait]", notes("files_follow_quorum: yes", "fact[n1.proxmox]="))
+                              "describe_differences; report" % (ids.replace("slow-disks ", ""), more))
+        self.assertRegex(notes(), r"\ANote: \[slow-disks\] .*quorum \{ files_disk_wait: 50 \}.*\Z")
+        self.assertIn("[slow-disks]", notes(more="fact[n1.package]=corosync fact[n1.differences]="))
+        self.assertIn("[slow-disks]", notes("files_follow_quorum: yes", "fact[n1.proxmox]="))
         for conf in "files_follow_quorum: no", "files_disk_wait: 0":
             self.assertEqual(notes(conf), "")
         for more in "fact[n1.proxmox]=", "package=quorate-totemd", "fact[n1.differences]='%s'" % ids:
