@@ -111,6 +111,7 @@ class Stories(BusyTest):
         self.assertTrue(json.loads(self.pvecm(1, "status", "--json"))["files"]["backlogs_count_as_disks"])
 
 
+@harness.busy
 class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
     def boot(self, *nodes):
         (proxmox_lab.DeviceTest if len(self.lab.nodes()) == 2 else proxmox_lab.ProxmoxTest).boot(self, *nodes)
@@ -179,6 +180,7 @@ class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
         self.play()
 
 
+@harness.busy
 class Watchdog(BusyTest):
     """Node 1 has the manager, and the 30 programs that write guests."""
 
