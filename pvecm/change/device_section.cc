@@ -1,60 +1,17 @@
 #include "pvecm/change/device_section.h"
 
+#include "reconfig/change/device_section.h"
 #include "totem/config/device.h"
-#include "totem/config/quorum_check.h"
 
 namespace pvecm {
-
-namespace {
-
-void expect_device_votes(ConfigChange& change, std::uint32_t votes) {
-    const auto& quorum = change.config().quorum;
-    const std::uint32_t old =
-        quorum.device.model.empty() ? 0 : effective_device_votes(change.config());
-    if (quorum.expected_votes && *quorum.expected_votes > old) {
-        change.editor().set("quorum.expected_votes",
-                            std::to_string(*quorum.expected_votes - old + votes));
-    }
-}
-
-}  // namespace
 
 QnetdAddress qnetd_at(const std::string& host, const totem::config::ClusterConfig& config) {
     const std::string port = device_net_option(config, "port");
     return port.empty() ? QnetdAddress{host} : QnetdAddress{host, port};
 }
 
-bool device_stays_paused(const totem::config::ClusterConfig& config) {
-    return has_paused_device(config) &&
-           device_kind(config) == totem::config::DeviceKind::kFfsplit &&
-           !reconfig::change::device_should_vote(config.nodes.size(), true);
-}
-
-void set_device(ConfigChange& change, const std::string& host) {
-    const totem::config::ClusterConfig& config = change.config();
-    totem::config::ConfigEditor& editor = change.editor();
-    const auto nodes = static_cast<std::uint32_t>(config.nodes.size());
-    if (!device_stays_paused(config)) {
-        const bool even = nodes % 2 == 0;
-        const std::uint32_t votes = even ? 1 : nodes - 1;
-        expect_device_votes(change, votes);
-        editor.remove_key("quorum.two_node");
-        editor.set("quorum.device.model", "net");
-        if (even || config.quorum.expected_votes) {
-            editor.set("quorum.device.votes", std::to_string(votes));
-        } else {
-            editor.remove_key("quorum.device.votes");
-        }
-        editor.set("quorum.device.net.algorithm", even ? "ffsplit" : "lms");
-    }
-    editor.set("quorum.device.net.host", host);
-    if (device_tls(config) != totem::config::DeviceTls::kRequired) {
-        editor.set("quorum.device.net.tls", "on");
-    }
-}
-
 void remove_device_section(ConfigChange& change) {
-    expect_device_votes(change, 0);
+    reconfig::change::expect_device_votes(change.editor(), change.config(), 0);
     change.editor().remove_section("quorum.device");
 }
 

@@ -1,5 +1,6 @@
 // Edits of the section quorum.device, and the advice for a device that does not follow the node
 // list by itself. An explicit expected_votes includes the device's votes, and changes with them.
+// The edit of `pvecm qdevice setup` is in reconfig/change/device_section.h.
 #pragma once
 
 #include <string>
@@ -14,11 +15,6 @@ namespace pvecm {
 [[nodiscard]] QnetdAddress qnetd_at(const std::string& host,
                                     const totem::config::ClusterConfig& config);
 
-// Whether `pvecm qdevice setup` only renews the host and the certificates of a paused device.
-[[nodiscard]] bool device_stays_paused(const totem::config::ClusterConfig& config);
-
-// For `pvecm qdevice setup`. The settings that it does not decide stay.
-void set_device(ConfigChange& change, const std::string& host);
 void remove_device_section(ConfigChange& change);
 // Pauses or resumes the device, so that it has the votes of `target`.
 void switch_device(ConfigChange& change, const reconfig::change::Layout& target);
