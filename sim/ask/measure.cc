@@ -10,7 +10,6 @@
 #include "sim/ask/timeouts.h"
 #include "sim/ask/words.h"
 #include "sim/experiment/setup.h"
-#include "sim/scenario/workers.h"
 
 namespace sim::ask {
 
@@ -216,18 +215,23 @@ Failover failover_of(const Experiment& experiment, const Observation& seen) {
 
 std::optional<std::string> run_all(const std::vector<Experiment>& experiments, unsigned jobs,
                                    const Take& take) {
+    ProgressLine progress(experiments.size());
+    return run_all(experiments, jobs, take, progress);
+}
+
+std::optional<std::string> run_all(const std::vector<Experiment>& experiments, unsigned jobs,
+                                   const Take& take, ProgressLine& progress) {
+    std::chrono::duration<double> mean_length{};
     for (const Experiment& experiment : experiments) {
         if (auto error = experiment_error(experiment)) {
             return error;
         }
+        mean_length += std::chrono::duration<double>(experiment.length) / experiments.size();
     }
-    ProgressLine progress(experiments.size());
     run_in_order(experiments.size(), jobs, [&](std::uint64_t index) -> Finish {
-        double done = 0;
-        const auto advance = [&](double now) { progress.advance(now - std::exchange(done, now)); };
-        const auto seen = std::make_shared<Observation>(
-            run_experiment(experiments[index], {.progress = advance}));
-        advance(1);
+        const Experiment& experiment = experiments[index];
+        const auto seen = std::make_shared<Observation>(run_experiment(
+            experiment, {.progress = progress.follow_run(experiment.length / mean_length)}));
         return [&take, index, seen] {
             take(index, *seen);
             return true;

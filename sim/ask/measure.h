@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sim/experiment/observation.h"
+#include "sim/scenario/workers.h"
 
 namespace sim::ask {
 
@@ -78,5 +79,9 @@ struct Failover {
 using Take = std::function<void(std::size_t, const Observation&)>;
 [[nodiscard]] std::optional<std::string> run_all(const std::vector<Experiment>& experiments,
                                                  unsigned jobs, const Take& take);
+// The same on the caller's progress line, which counts these experiments.
+[[nodiscard]] std::optional<std::string> run_all(const std::vector<Experiment>& experiments,
+                                                 unsigned jobs, const Take& take,
+                                                 ProgressLine& progress);
 
 }  // namespace sim::ask

@@ -277,9 +277,9 @@ class Runs {
           json_(opening_json("run", first)),
           by_chance_(first.workload.runs_ha() && std::ranges::any_of(first.timeline, is_chancy)) {}
 
-    void add(const Experiment& experiment, const Observation& seen) {
+    void add(const Experiment& experiment, const Observation& seen, const Replay& replay) {
         WatchdogReport& watchdog = watchdogs_.emplace_back(experiment, seen);
-        watchdog.follow_resets(experiment, seen);
+        watchdog.follow_resets(experiment, seen, replay);
         const int resets = (watchdog.resets() ? 1 : 0) + (watchdog.reset_nodes().empty() ? 0 : 1);
         const bool first_reset = resets > std::exchange(resets_, std::max(resets_, resets));
         if (seeds_.rows.empty() || ((!seen.passed() || first_reset) && failed_ == 0)) {
@@ -358,14 +358,24 @@ ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
         experiments[i].seed += i;
     }
     Runs runs(*first);
+    ProgressLine progress(experiments.size());
+    const Replay replay = [&progress](const Experiment& again) {
+        progress.add_run();
+        return run_experiment(again, {.progress = progress.follow_run()});
+    };
+    const auto log = [&](const std::string& line) {
+        progress.clear();
+        question.log(line);
+    };
     const auto take = [&](std::size_t i, const Observation& seen) {
-        runs.add(experiments[i], seen);
+        runs.add(experiments[i], seen, replay);
     };
     if (question.log) {
         for (std::size_t i = 0; i < experiments.size(); ++i) {
-            take(i, run_experiment(experiments[i], {.log = question.log}));
+            take(i,
+                 run_experiment(experiments[i], {.progress = progress.follow_run(), .log = log}));
         }
-    } else if (auto error = run_all(experiments, jobs, take)) {
+    } else if (auto error = run_all(experiments, jobs, take, progress)) {
         return totem::Unexpected{std::move(*error)};
     }
     return runs.reply();

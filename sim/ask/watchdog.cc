@@ -78,14 +78,15 @@ WatchdogReport::WatchdogReport(const Experiment& experiment, const Observation& 
     }
 }
 
-void WatchdogReport::follow_resets(const Experiment& experiment, const Observation& seen) {
+void WatchdogReport::follow_resets(const Experiment& experiment, const Observation& seen,
+                                   const Replay& replay) {
     if (seen.violation) {
         return;
     }
-    const auto follow = [](const Experiment& played, const Observation& found,
-                           std::vector<Gap>& gaps) {
-        confirm_stuck_nodes(played, found, settling_time(played), gaps);
-        add_following_resets(played, found, gaps);
+    const auto follow = [&replay](const Experiment& played, const Observation& found,
+                                  std::vector<Gap>& gaps) {
+        confirm_stuck_nodes(played, found, settling_time(played), replay, gaps);
+        add_following_resets(played, found, replay, gaps);
     };
     follow(experiment, seen, ours_);
     if (seen.peer != nullptr) {

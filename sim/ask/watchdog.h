@@ -31,7 +31,7 @@ class WatchdogReport {
                    const std::string& first_fault = {});
 
     // With the constructor's arguments. It may cost two further runs on each stack.
-    void follow_resets(const Experiment& experiment, const Observation& seen);
+    void follow_resets(const Experiment& experiment, const Observation& seen, const Replay& replay);
 
     // Adds sections, and to the verdict the nodes that would be reset, and why.
     void add_to(report::Answer& answer) const;

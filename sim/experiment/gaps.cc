@@ -128,14 +128,14 @@ std::vector<Gap> gaps_of(const Experiment& experiment, const Observation& seen) 
 }
 
 void confirm_stuck_nodes(const Experiment& experiment, const Observation& seen, Duration more,
-                         std::vector<Gap>& gaps) {
+                         const Replay& replay, std::vector<Gap>& gaps) {
     const auto in_doubt = [](const Gap& gap) { return gap.stuck && !gap.reset_at; };
     if (std::ranges::none_of(gaps, in_doubt)) {
         return;
     }
     Experiment again = replay_of(experiment);
     again.length += more;
-    const Observation later = run_experiment(again);
+    const Observation later = replay(again);
     const std::vector<Gap> then = gaps_of(again, later);
     for (std::uint32_t node = 0; node < gaps.size(); ++node) {
         if (!in_doubt(gaps[node])) {
@@ -150,7 +150,7 @@ void confirm_stuck_nodes(const Experiment& experiment, const Observation& seen, 
 }
 
 void add_following_resets(const Experiment& experiment, const Observation& seen,
-                          std::vector<Gap>& gaps) {
+                          const Replay& replay, std::vector<Gap>& gaps) {
     const auto spared = [&](std::uint32_t node) {
         return !gaps[node].reset_at && !gaps[node].stuck;
     };
@@ -172,7 +172,7 @@ void add_following_resets(const Experiment& experiment, const Observation& seen,
     if (!matters || again.timeline.size() == experiment.timeline.size()) {
         return;
     }
-    const std::vector<Gap> then = gaps_of(again, run_experiment(again));
+    const std::vector<Gap> then = gaps_of(again, replay(again));
     for (std::uint32_t node = 0; node < gaps.size(); ++node) {
         gaps[node].reset_follows = spared(node) && then[node].reset_at;
     }

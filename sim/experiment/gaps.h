@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -26,16 +27,19 @@ struct Gap {
 // By node; empty if no HA ran.
 [[nodiscard]] std::vector<Gap> gaps_of(const Experiment& experiment, const Observation& seen);
 
+// Makes a further run, as run_experiment() does.
+using Replay = std::function<Observation(const Experiment&)>;
+
 // A run may end in the middle of a failover. If a node is stuck and not reset, this plays the
 // experiment again for `more` time. The node stays stuck only if it cannot write then either, or
 // is reset first.
 void confirm_stuck_nodes(const Experiment& experiment, const Observation& seen, Duration more,
-                         std::vector<Gap>& gaps);
+                         const Replay& replay, std::vector<Gap>& gaps);
 
 // A reset takes its node's vote away. Where that may matter, this plays the experiment again with
 // those nodes losing power, and marks the others that are then reset too.
 void add_following_resets(const Experiment& experiment, const Observation& seen,
-                          std::vector<Gap>& gaps);
+                          const Replay& replay, std::vector<Gap>& gaps);
 
 // In the order of how bad they are.
 enum class Standing : std::uint8_t {

@@ -125,7 +125,7 @@ struct Observation {
 
 // Both are called on the thread that runs the experiment.
 struct RunHooks {
-    std::function<void(double)> progress{};         // 0 to 1, about a hundred times
+    std::function<void(double)> progress{};         // 0 to 1, every few thousand events
     std::function<void(const std::string&)> log{};  // faults, rings, quorum and files, line by line
 };
 

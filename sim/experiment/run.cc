@@ -20,6 +20,8 @@ namespace sim {
 
 namespace {
 
+constexpr std::uint64_t kEventsPerProgress = 4096;
+
 SimNodes make_nodes(const Surroundings& world, const Hardware& hardware) {
     constexpr std::uint32_t kBootSpreadUs = 20'000;
     SimNodes nodes;
@@ -90,6 +92,7 @@ class ExperimentRun {
     StateLog* states_;
     SampleLog* samples_;
     Instant now_{};
+    std::function<void()> tell_progress_;
     Observation observation_;
 };
 
@@ -121,6 +124,9 @@ void ExperimentRun::run_until(Instant end) {
         now_ = event.at;
         ++observation_.events;
         dispatch(event);
+        if (observation_.events % kEventsPerProgress == 0) {
+            tell_progress_();
+        }
     }
     now_ = violated() ? now_ : end;
 }
@@ -139,19 +145,19 @@ void ExperimentRun::form() {
 }
 
 Observation ExperimentRun::run(const RunHooks& hooks) {
-    constexpr int kParts = 100;
+    Instant started = Instant::max();
+    tell_progress_ = [&] {
+        hooks.progress(now_ <= started
+                           ? 0
+                           : std::chrono::duration<double>(now_ - started) / experiment_->length);
+    };
     form();
-    const Instant started = now_;
+    started = now_;
     states_->start(started);
     samples_->start(started);
     timeline_.start(started);
     load_.start(started);
-    for (int part = 1; part <= kParts && !violated(); ++part) {
-        run_until(started + experiment_->length * part / kParts);
-        if (hooks.progress) {
-            hooks.progress(static_cast<double>(part) / kParts);
-        }
-    }
+    run_until(started + experiment_->length);
     observation_.length = now_ - started;
     observation_.nodes = states_->take();
     for (std::uint32_t node = 0; options_.host.pmxcfs && node < options_.nodes; ++node) {
@@ -174,18 +180,30 @@ Observation ExperimentRun::run(const RunHooks& hooks) {
 }  // namespace
 
 Observation run_experiment(const Experiment& experiment, const RunHooks& hooks) {
-    Observation observation = std::make_unique<ExperimentRun>(experiment)->run(hooks);
+    // The model of corosync is the second half of a comparison.
+    const auto part = [&](double from, double size) {
+        return RunHooks{.progress = [&hooks, from, size](double share) {
+            if (hooks.progress) {
+                hooks.progress(from + share * size);
+            }
+        }};
+    };
+    const double ours = experiment.compare ? 0.5 : 1;
+    const RunHooks first = part(0, ours);
+    Observation observation = std::make_unique<ExperimentRun>(experiment)->run(first);
     for (const Expectation& expectation : experiment.expectations) {
         observation.expectations.push_back(judge(expectation, experiment, observation));
     }
     if (experiment.compare) {
-        observation.peer = std::make_shared<Observation>(run_experiment(peer_of(experiment)));
+        observation.peer = std::make_shared<Observation>(
+            run_experiment(peer_of(experiment), part(ours, 1 - ours)));
         // The model runs the same ring, so this is a bug too, and its figures are cut short.
         if (!observation.violation && observation.peer->violation) {
             observation.violation = observation.peer->violation;
             observation.violation->text.insert(0, "in the model of corosync, ");
         }
     }
+    part(0, 1).progress(1);
     if (hooks.log) {
         for (const std::string& line : narrate(experiment, observation)) {
             hooks.log(line);

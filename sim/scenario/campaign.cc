@@ -21,7 +21,6 @@
 #include "sim/scenario/play_seeds.h"
 #include "sim/scenario/run_summary.h"
 #include "sim/scenario/worker_processes.h"
-#include "sim/scenario/workers.h"
 #include "totem/core/check.h"
 #include "totem/core/quoting.h"
 
@@ -327,23 +326,14 @@ int run_file(Request request) {
 }
 
 Totals run_drawn_seeds(const Request& request) {
-    const bool logs = request.log || request.trace;
     const std::uint64_t spare = request.enforce ? request.seeds / kSeedsPerSpare : 0;
     Totals totals;
-    ProgressLine progress(request.seeds);
     const auto take = [&](std::uint64_t seed, const Scenario&, const SeedResult& result) {
         const auto& [played, outcome] = result;
         add(totals, outcome, request);
         totals.summary.add(played, outcome);
         add_counts(totals.commands, played.commands);
-        if (outcome.violation || outcome.miss || request.hashes || request.seeds == 1 ||
-            request.enforce) {
-            progress.clear();  // a line may be printed
-        }
         print_seed(request, seed, played, outcome);
-        if (!logs) {
-            progress.advance(1);
-        }
         return totals.counted < request.seeds && (!outcome.violation || request.keep_going);
     };
     const auto scenario_of = [&](std::uint64_t seed) {

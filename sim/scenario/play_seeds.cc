@@ -1,12 +1,27 @@
 #include "sim/scenario/play_seeds.h"
 
 #include <cstdio>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "sim/scenario/worker_processes.h"
+#include "sim/scenario/workers.h"
 
 namespace sim {
 
-SeedResult play(const Scenario& scenario, bool log, bool trace) {
+namespace {
+
+// What goes into a pipe usually ends on the terminal too.
+bool output_is_watched() {
+    struct stat output {};
+    return ::isatty(STDOUT_FILENO) == 1 ||
+           (::fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode));
+}
+
+}  // namespace
+
+SeedResult play(const Scenario& scenario, bool log, bool trace,
+                const std::function<void(double)>& progress) {
     SeedResult result;
     World world(scenario.options, scenario.schedule);
     world.recorder().add_checker<FaultCounter>(result.played);
@@ -14,7 +29,7 @@ SeedResult play(const Scenario& scenario, bool log, bool trace) {
     if (log || trace) {
         world.recorder().set_log([](const std::string& line) { std::puts(line.c_str()); }, trace);
     }
-    result.outcome = world.run();
+    result.outcome = world.run(progress);
     result.played.options = scenario.options;
     result.played.length = world.now().time_since_epoch();
     return result;
@@ -23,9 +38,17 @@ SeedResult play(const Scenario& scenario, bool log, bool trace) {
 std::optional<std::string> play_seeds(const Request& request, std::uint64_t count,
                                       const ScenarioOfSeed& scenario_of, const TakeSeed& take) {
     std::optional<std::string> error;
+    const bool logs = request.log || request.trace;
+    // The lines of a log come at any time, and show the progress themselves.
+    ProgressLine progress(request.seeds, !logs || !output_is_watched());
     const auto play_run = [&](std::uint64_t run) {
         const auto scenario = scenario_of(request.first_seed + run);
-        return pack(scenario ? play(*scenario, request.log, request.trace) : SeedResult{});
+        const auto tell = count == 1 || !progress.is_on_terminal() ? progress.follow_run()
+                                                                   : in_steps(send_progress);
+        const SeedResult result =
+            scenario ? play(*scenario, request.log, request.trace, tell) : SeedResult{};
+        tell(1);
+        return pack(result);
     };
     const auto take_run = [&](std::uint64_t run, const WorkResult& packed) {
         const auto scenario = scenario_of(request.first_seed + run);
@@ -38,14 +61,15 @@ std::optional<std::string> play_seeds(const Request& request, std::uint64_t coun
             result.outcome.violation = {{}, packed.error().kind, packed.error().text, {}};
         }
         result.played.options = scenario->options;
+        progress.clear();
         return take(request.first_seed + run, *scenario, result);
     };
     if (count == 1) {
         take_run(0, play_run(0));
         return error;
     }
-    const unsigned jobs = request.log || request.trace ? 1 : request.jobs;
-    const auto failure = run_in_processes(count, jobs, play_run, take_run);
+    const auto failure = run_in_processes(count, logs ? 1 : request.jobs, play_run, take_run,
+                                          [&](double more) { progress.advance(more); });
     return error ? error : failure;
 }
 

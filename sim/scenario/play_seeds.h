@@ -11,8 +11,9 @@
 
 namespace sim {
 
-// `log` and `trace` are as in Request.
-[[nodiscard]] SeedResult play(const Scenario& scenario, bool log, bool trace);
+// `log` and `trace` are as in Request, and `progress` is as in World::run().
+[[nodiscard]] SeedResult play(const Scenario& scenario, bool log, bool trace,
+                              const std::function<void(double)>& progress = {});
 
 using ScenarioOfSeed = std::function<totem::Result<Scenario, std::string>(std::uint64_t)>;
 // False: no further seed is wanted.
@@ -20,7 +21,8 @@ using TakeSeed = std::function<bool(std::uint64_t, const Scenario&, const SeedRe
 
 // Plays `count` seeds from the request's first, and gives them to `take` in order. A crash becomes
 // a violation without a checker. A lone seed runs in this process, where a debugger finds it.
-// Returns the error of `scenario_of`, or of the processes.
+// A terminal shows the progress, and `take` may print. Returns the error of `scenario_of`, or of
+// the processes.
 [[nodiscard]] std::optional<std::string> play_seeds(const Request& request, std::uint64_t count,
                                                     const ScenarioOfSeed& scenario_of,
                                                     const TakeSeed& take);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cmath>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -23,8 +24,13 @@ namespace sim {
 namespace {
 
 using Work = std::function<std::string(std::uint64_t)>;
+using OnProgress = std::function<void(double)>;
 
-// A request is one text, the index. A reply is two: Crash::kind or nothing, and the rest.
+constexpr const char* kProgressKind = "progress";
+constexpr double kProgressScale = 1e9;
+
+// A request is one text, the index. A reply is two: Crash::kind or nothing, and the rest. Any
+// number of replies with kProgressKind may come before it.
 bool send_text(int socket, const std::string& text) {
     const std::size_t size = text.size();
     return ::send(socket, &size, sizeof size, MSG_NOSIGNAL) == sizeof size &&
@@ -108,8 +114,8 @@ class ProcessPool {
 
     [[nodiscard]] bool empty() const { return workers_.empty(); }
 
-    // Waits for a process that works, and adds its result.
-    void collect(std::map<std::uint64_t, WorkResult>& results) {
+    // Waits for a process that works, and adds its result or passes on its progress.
+    void collect(std::map<std::uint64_t, WorkResult>& results, const OnProgress& on_progress) {
         std::vector<pollfd> sockets;
         sockets.reserve(workers_.size());
         for (const WorkerProcess& worker : workers_) {
@@ -122,9 +128,15 @@ class ProcessPool {
             return;
         }
         const auto worker = workers_.begin() + (ready - sockets.begin());
-        const std::uint64_t index = std::exchange(worker->index, std::nullopt).value_or(0);
         const auto kind = receive_text(worker->socket);
         auto text = receive_text(worker->socket);
+        if (kind == kProgressKind && text) {
+            if (on_progress) {
+                on_progress(static_cast<double>(std::stoll(*text)) / kProgressScale);
+            }
+            return;
+        }
+        const std::uint64_t index = std::exchange(worker->index, std::nullopt).value_or(0);
         if (kind && text && kind->empty()) {
             results.emplace(index, std::move(*text));
             return;
@@ -179,7 +191,8 @@ class ProcessPool {
 
 std::optional<std::string> run_in_processes(
     std::uint64_t count, unsigned jobs, const Work& work,
-    const std::function<bool(std::uint64_t, const WorkResult&)>& take) {
+    const std::function<bool(std::uint64_t, const WorkResult&)>& take,
+    const OnProgress& on_progress) {
     ProcessPool pool(jobs, work);
     std::map<std::uint64_t, WorkResult> results;
     std::uint64_t started = 0;
@@ -194,9 +207,15 @@ std::optional<std::string> run_in_processes(
         if (pool.empty()) {
             return "cannot start a process: " + std::generic_category().message(errno);
         }
-        pool.collect(results);
+        pool.collect(results, on_progress);
     }
     return pool.end();
+}
+
+void send_progress(double value) {
+    if (socket_to_parent() >= 0) {
+        reply_to_parent(kProgressKind, std::to_string(std::llround(value * kProgressScale)));
+    }
 }
 
 void crash_if_worker(const Crash& crash) {

@@ -22,7 +22,11 @@ using WorkResult = totem::Result<std::string, Crash>;
 // have no other thread. Returns an error that belongs to no piece of work, if there is one.
 [[nodiscard]] std::optional<std::string> run_in_processes(
     std::uint64_t count, unsigned jobs, const std::function<std::string(std::uint64_t)>& work,
-    const std::function<bool(std::uint64_t, const WorkResult&)>& take);
+    const std::function<bool(std::uint64_t, const WorkResult&)>& take,
+    const std::function<void(double)>& on_progress = {});
+
+// Within `work`, this has `on_progress` called in the parent process. Elsewhere it does nothing.
+void send_progress(double value);
 
 // Within `work`, this ends the process, and makes `crash` its result. Elsewhere it does nothing.
 void crash_if_worker(const Crash& crash);

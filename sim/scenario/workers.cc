@@ -77,9 +77,16 @@ void run_in_order(std::uint64_t count, unsigned jobs,
     queue.serve(work);
 }
 
-ProgressLine::ProgressLine(std::uint64_t runs)
+std::function<void(double)> in_steps(std::function<void(double)> advance) {
+    return [advance = std::move(advance), done = 0.0](double share) mutable {
+        const double before = std::exchange(done, std::clamp(share, done, 1.0));
+        advance(done - before);
+    };
+}
+
+ProgressLine::ProgressLine(std::uint64_t runs, bool wanted)
     : runs_(runs),
-      terminal_(::isatty(STDERR_FILENO) == 1),
+      terminal_(wanted && ::isatty(STDERR_FILENO) == 1),
       next_draw_(std::chrono::steady_clock::now() + kFirstDraw) {}
 
 void ProgressLine::advance(double runs) {
@@ -95,9 +102,18 @@ void ProgressLine::advance(double runs) {
     std::string bar(static_cast<std::size_t>(share * kWidth), '#');
     bar.resize(kWidth, '-');
     const std::string what = runs_ == 1 ? "" : std::to_string(runs_) + " runs ";
-    std::fprintf(stderr, "\rSimulating %s[%s] %d %%", what.c_str(), bar.c_str(),
+    std::fprintf(stderr, "\rSimulating %s[%s] %d %%\033[K", what.c_str(), bar.c_str(),
                  static_cast<int>(share * 100));
     shown_ = true;
+}
+
+std::function<void(double)> ProgressLine::follow_run(double weight) {
+    return in_steps([this, weight](double more) { advance(more * weight); });
+}
+
+void ProgressLine::add_run() {
+    const std::scoped_lock lock(mutex_);
+    ++runs_;
 }
 
 void ProgressLine::clear() {

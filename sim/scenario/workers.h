@@ -22,11 +22,15 @@ using Finish = std::function<bool()>;
 void run_in_order(std::uint64_t count, unsigned jobs,
                   const std::function<Finish(std::uint64_t)>& work);
 
+// Takes how far one run is, from 0 to 1, and gives `advance` what is new of that.
+[[nodiscard]] std::function<void(double)> in_steps(std::function<void(double)> advance);
+
 // A line on standard error, if that is a terminal and the work takes long enough to wonder.
 // Any thread may call it.
 class ProgressLine {
   public:
-    explicit ProgressLine(std::uint64_t runs);
+    // Without `wanted`, it is never drawn.
+    explicit ProgressLine(std::uint64_t runs, bool wanted = true);
     ProgressLine(const ProgressLine&) = delete;
     ProgressLine(ProgressLine&&) = delete;
     ProgressLine& operator=(const ProgressLine&) = delete;
@@ -35,6 +39,11 @@ class ProgressLine {
 
     // So many more runs are done; it may be a fraction of one.
     void advance(double runs);
+    // For one run, which tells it how far it is, from 0 to 1. It counts as `weight` runs.
+    [[nodiscard]] std::function<void(double)> follow_run(double weight = 1);
+    // For a run that the constructor did not count.
+    void add_run();
+    [[nodiscard]] bool is_on_terminal() const { return terminal_; }
     // Erases the line. The next advance() draws it again.
     void clear();
 

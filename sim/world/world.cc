@@ -126,7 +126,8 @@ void World::spring_traps(std::uint32_t node) {
     add_faults(faults_.sprung(now_));
 }
 
-Outcome World::run() {
+Outcome World::run(const std::function<void(double)>& progress) {
+    constexpr std::uint64_t kEventsPerProgress = 4096;
     Outcome outcome;
     while (!queue_.empty() && !ended_ && !recorder_.findings().first()) {
         const Event event = queue_.pop();
@@ -134,6 +135,10 @@ Outcome World::run() {
         ++outcome.events;
         dispatch(event);
         spring_traps(event.node);
+        if (outcome.events % kEventsPerProgress == 0 && progress) {
+            progress(std::chrono::duration<double>(now_.time_since_epoch() - postponed_) /
+                     options_.duration);
+        }
     }
     outcome.trace_hash = recorder_.hash();
     outcome.rings_installed = recorder_.rings_installed();

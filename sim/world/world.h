@@ -8,6 +8,7 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -63,8 +64,9 @@ class World {
     World(World&&) = delete;
     World& operator=(World&&) = delete;
 
-    // Runs to the end, or to the first violation.
-    [[nodiscard]] Outcome run();
+    // Runs to the end, or to the first violation. Now and then it tells `progress` the share of the
+    // planned time that has passed.
+    [[nodiscard]] Outcome run(const std::function<void(double)>& progress = {});
 
     [[nodiscard]] Recorder& recorder() noexcept { return recorder_; }
     [[nodiscard]] Instant now() const noexcept { return now_; }
