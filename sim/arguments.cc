@@ -52,15 +52,13 @@ void add_cluster_options(CLI::App& command, Arguments& arguments, CLI::Option* n
         ->check(CLI::Range(1U, kNetworksMax).description(""))
         ->type_name("N")
         ->excludes("--config");
+    command.add_flag("--device", setup.device, "add a quorum device, as pvecm qdevice setup does");
     command
         .add_option("--sites", setup.sites,
                     "a number, or east=1,2,3/west=4,5; the link options then apply between sites")
         ->type_name("SITES");
-    add_quantity(command, "--jitter 1ms", setup.link.jitter, parse_duration,
-                 "mean of a random delay on top of the latency");
     add_quantity(command, "--bandwidth 100Mbit", setup.link.bandwidth, parse_bandwidth,
                  "shared by the links, each way; interfaces have 1Gbit");
-    add_quantity(command, "--token 3s", setup.token, parse_positive_time, "try this totem.token");
     add_quantity(command, "--token-coefficient 650ms", setup.token_coefficient, parse_duration,
                  "try this totem.token_coefficient");
     add_quantity(command, "--consensus 5s", setup.consensus, parse_positive_time,
@@ -95,6 +93,9 @@ void add_one_cluster_options(CLI::App& command, Arguments& arguments) {
         ->excludes(latency);
     add_quantity(command, "--loss 0.5%", setup.link.loss_ppm, parse_loss,
                  "of a link, in each direction");
+    add_quantity(command, "--jitter 1ms", setup.link.jitter, parse_duration,
+                 "mean of a random delay on top of the latency");
+    add_quantity(command, "--token 3s", setup.token, parse_positive_time, "try this totem.token");
     CLI::Option* preflight =
         command
             .add_option("--preflight", setup.preflight,
@@ -119,7 +120,8 @@ void add_partition(CLI::App& app, Arguments& arguments) {
         "partition", "Split the network: who keeps quorum, and how long files cannot be written");
     ask::PartitionQuestion& question = arguments.partition;
     command
-        .add_option("--split", question.split, "the sides, by id, name or site; default: the sites")
+        .add_option("--split", question.split,
+                    "the sides, by id, name, site or device; default: the sites")
         ->type_name("1,2/3,4,5");
     add_quantity(command, "--for 30s", question.lasts, parse_positive_time,
                  "length of the cut; default 30s, or what the timeouts need");
@@ -141,10 +143,11 @@ void add_latency(CLI::App& app, Arguments& arguments) {
     CLI::App& command = *app.add_subcommand(
         "latency", "Sweep latency, loss and cluster size: speed, false failures and failover");
     ask::LatencyQuestion& question = arguments.latency;
-    CLI::Option* nodes =
-        command.add_option("--nodes", question.sizes, "cluster sizes; default 3,5,8")
-            ->delimiter(',')
-            ->type_name("3,5,8");
+    CLI::Option* nodes = command
+                             .add_option("--nodes", question.sizes,
+                                         "cluster sizes; default 3,5,8, or 2,4,8 with --device")
+                             ->delimiter(',')
+                             ->type_name("3,5,8");
     CLI::Option* latency =
         add_quantities(command, "--latency 1ms,8ms", question.latencies, parse_positive_time,
                        "one way; default 100us,2.5ms,10ms,50ms. 1ms is always added");
@@ -153,6 +156,10 @@ void add_latency(CLI::App& app, Arguments& arguments) {
         ->excludes(latency);
     add_quantities(command, "--loss 0%,1%", question.losses_ppm, parse_loss,
                    "in each direction; default 0%,1%");
+    add_quantities(command, "--jitter 0ms,2ms", question.jitters, parse_duration,
+                   "means of a random delay on top of the latency");
+    add_quantities(command, "--token 1s,3s", question.tokens, parse_positive_time,
+                   "try these values of totem.token");
     add_quantity(command, "--for 30s", question.steady, parse_positive_time,
                  "time under load for each row; default 30s");
     add_cluster_options(command, arguments, nodes);

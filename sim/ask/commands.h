@@ -47,6 +47,8 @@ struct LatencyQuestion {
     std::vector<std::uint32_t> sizes{};
     std::vector<Duration> latencies{};  // one way
     std::vector<std::uint32_t> losses_ppm{};
+    std::vector<Duration> jitters{};
+    std::vector<Duration> tokens{};  // values of totem.token
     Duration steady = std::chrono::seconds{30};
 };
 [[nodiscard]] ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned jobs);

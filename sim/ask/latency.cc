@@ -1,6 +1,7 @@
 // `totem-sim latency`: how a cluster serves over a sweep of link latency, loss and size.
 #include <algorithm>
 #include <cmath>
+#include <iterator>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
@@ -27,6 +28,9 @@ struct Cell {
     std::size_t nodes = 0;
     std::uint32_t loss_ppm = 0;
     Duration latency{};
+    std::optional<Duration> jitter{};
+    std::optional<Duration> token{};
+    std::string name{};  // all but its latency
     Failover failover{};
     double throughput = 0;  // messages a second
     WatchdogReport watchdog{};
@@ -36,15 +40,11 @@ struct Cell {
         return failover.formed && failover.before.ring_changes == 0;
     }
     [[nodiscard]] std::string round_trip() const { return duration_text(2 * latency); }
-    [[nodiscard]] std::string name() const {
-        return counted(nodes, "node") + " and " + (loss_ppm == 0 ? "no" : percent_text(loss_ppm)) +
-               " loss";
-    }
 };
 
 struct Sweep {
     LatencyQuestion question{};
-    std::vector<Cell> cells{};       // by size, then loss, then latency
+    std::vector<Cell> cells{};       // by size, token, jitter, loss, and last latency
     std::vector<Experiment> runs{};  // of each cell: a failover, then a flood
 };
 
@@ -71,45 +71,84 @@ Experiment with_flood(Experiment experiment) {
     return experiment;
 }
 
-std::optional<std::string> add_cells(Sweep& sweep, Setup setup) {
-    const std::vector<Duration>& latencies = sweep.question.latencies;
-    for (std::size_t i = 0; i < sweep.question.losses_ppm.size() * latencies.size(); ++i) {
-        const std::uint32_t loss_ppm = sweep.question.losses_ppm[i / latencies.size()];
-        const Duration latency = latencies[i % latencies.size()];
-        setup.link.latency = latency;
-        setup.link.loss_ppm = loss_ppm;
-        const auto base = make_experiment(setup);
-        if (!base) {
-            return base.error();
-        }
-        sweep.cells.push_back({base->cluster.nodes.size(), loss_ppm, latency});
-        sweep.runs.push_back(with_failover(*base, sweep.question.steady));
-        sweep.runs.push_back(with_flood(*base));
+// Token and jitter are named only if they differ between the rows.
+std::string cell_name(const Cell& cell, const LatencyQuestion& question) {
+    std::vector<std::string> parts{counted(cell.nodes, "node")};
+    if (question.tokens.size() > 1) {
+        parts.push_back("a token of " + time_or(cell.token));
     }
-    return std::nullopt;
+    if (question.jitters.size() > 1) {
+        parts.push_back((cell.jitter == Duration{} ? "no" : time_or(cell.jitter)) + " jitter");
+    }
+    parts.push_back((cell.loss_ppm == 0 ? "no" : percent_text(cell.loss_ppm)) + " loss");
+    return listed(parts);
 }
 
-totem::Result<Sweep, std::string> plan_sweep(Setup setup, LatencyQuestion question) {
+// A list without values counts as one, since the setup then decides.
+double combinations(const LatencyQuestion& question) {
+    double product = 1;
+    for (const std::size_t size :
+         {question.sizes.size(), question.tokens.size(), question.jitters.size(),
+          question.losses_ppm.size(), question.latencies.size()}) {
+        product *= static_cast<double>(std::max<std::size_t>(size, 1));
+    }
+    return product;
+}
+
+// `number` has a digit for each list that has values, and the lowest is that of the latency.
+Setup numbered_setup(Setup setup, const LatencyQuestion& question, std::size_t number) {
+    const auto choose = [&number](auto& target, const auto& values) {
+        if (!values.empty()) {
+            target = values[number % values.size()];
+            number /= values.size();
+        }
+    };
+    choose(setup.link.latency, question.latencies);
+    choose(setup.link.loss_ppm, question.losses_ppm);
+    choose(setup.link.jitter, question.jitters);
+    choose(setup.token, question.tokens);
+    choose(setup.nodes, question.sizes);
+    setup.workload.replaces = true;
+    return setup;
+}
+
+LatencyQuestion with_defaults(LatencyQuestion question, const Setup& setup) {
     sort_or_default<Duration>(question.latencies, {microseconds{100}, microseconds{2500},
                                                    microseconds{10'000}, microseconds{50'000}});
     question.latencies.push_back(kRuleOneWay);
     sort_or_default(question.latencies, {});
     sort_or_default(question.losses_ppm, {0, 10'000});
-    // A configuration has its own size.
-    sort_or_default(question.sizes, setup.config.empty() ? std::vector<std::uint32_t>{3, 5, 8}
-                                                         : std::vector<std::uint32_t>{0});
-    if (2 * question.sizes.size() * question.losses_ppm.size() * question.latencies.size() >
-        kRunsMax) {
-        return totem::Unexpected{"a sweep has at most " + std::to_string(kRunsMax / 2) +
-                                 " combinations of size, latency and loss"};
+    sort_or_default(question.jitters, {});
+    sort_or_default(question.tokens, {});
+    // A configuration has its own size, and a quorum device is meant for an even one.
+    using Sizes = std::vector<std::uint32_t>;
+    const Sizes usual = setup.device ? Sizes{2, 4, 8} : Sizes{3, 5, 8};
+    sort_or_default(question.sizes, setup.config.empty() ? usual : Sizes{0});
+    return question;
+}
+
+totem::Result<Sweep, std::string> plan_sweep(const Setup& setup, LatencyQuestion question) {
+    Sweep sweep{.question = with_defaults(std::move(question), setup)};
+    const double cells = combinations(sweep.question);
+    if (2 * cells > kRunsMax) {
+        return totem::Unexpected{
+            "a sweep has at most " + std::to_string(kRunsMax / 2) +
+            " combinations of size, latency, loss, jitter and token; shorten a list"};
     }
-    setup.workload.replaces = true;
-    Sweep sweep{.question = question};
-    for (const std::uint32_t size : question.sizes) {
-        setup.nodes = size;
-        if (auto error = add_cells(sweep, setup)) {
-            return totem::Unexpected{std::move(*error)};
+    for (std::size_t number = 0; number < static_cast<std::size_t>(cells); ++number) {
+        const Setup one = numbered_setup(setup, sweep.question, number);
+        const auto base = make_experiment(one);
+        if (!base) {
+            return totem::Unexpected{base.error()};
         }
+        Cell& cell = sweep.cells.emplace_back(Cell{.nodes = base->cluster.nodes.size(),
+                                                   .loss_ppm = one.link.loss_ppm.value_or(0),
+                                                   .latency = one.link.latency.value_or(Duration{}),
+                                                   .jitter = one.link.jitter,
+                                                   .token = one.token});
+        cell.name = cell_name(cell, sweep.question);
+        sweep.runs.push_back(with_failover(*base, sweep.question.steady));
+        sweep.runs.push_back(with_flood(*base));
     }
     return sweep;
 }
@@ -133,7 +172,7 @@ std::vector<report::Section> sweep_sections(const Sweep& sweep) {
     for (const Cell& cell : sweep.cells) {
         if (cell.latency == sweep.question.latencies.front()) {
             sections.push_back(
-                {.heading = cell.name(),
+                {.heading = cell.name,
                  .table = {{"round trip", "delivery p50", "p99", "write p50", "p99", "messages/s",
                             "false failures", "failover", "longest gap"},
                            {},
@@ -163,7 +202,7 @@ void add_peer_sections(const Sweep& sweep, std::vector<report::Section>& section
             continue;
         }
         if (cell.latency == sweep.question.latencies.front()) {
-            sections.push_back({.heading = cell.name() + ", beside corosync and pmxcfs",
+            sections.push_back({.heading = cell.name + ", beside corosync and pmxcfs",
                                 .table = {{"round trip", "write p50", "on the model", "write p99",
                                            "on the model", "longest gap", "the model resets"},
                                           {},
@@ -189,7 +228,7 @@ report::Plot sweep_plot(const Sweep& sweep, const std::string& title, const std:
     const std::size_t losses = sweep.question.losses_ppm.size();
     for (const Cell& cell : sweep.cells) {
         if (const std::size_t index = plot.series.size(); cell.latency == sweep.cells[0].latency) {
-            plot.series.push_back({cell.name(), {}, index / losses, index % losses});
+            plot.series.push_back({cell.name, {}, index / losses, index % losses});
         }
         if (const auto value = value_of(cell); value > 0) {
             plot.series.back().points.push_back({in_milliseconds(2 * cell.latency), *value});
@@ -221,10 +260,11 @@ std::vector<report::Plot> sweep_plots(const Sweep& sweep) {
                    [](const Cell& c) { return plotted(c.failover.writable, in_seconds); })};
 }
 
-// Of the largest cluster.
+// Of the largest cluster, with the longest token and the least jitter.
 const Cell& cell_at(const Sweep& sweep, std::uint32_t loss_ppm, Duration latency) {
     return *std::find_if(sweep.cells.rbegin(), sweep.cells.rend(), [&](const Cell& cell) {
-        return cell.loss_ppm == loss_ppm && cell.latency == latency;
+        return cell.loss_ppm == loss_ppm && cell.latency == latency &&
+               cell.jitter == sweep.cells.front().jitter;
     });
 }
 
@@ -249,9 +289,28 @@ void judge_rule(const Sweep& sweep, report::Answer& answer) {
     answer.verdict.push_back(
         (within ? "Keeping Proxmox VE's rule of 2 ms is not enough here"
                 : "Proxmox VE's rule of 2 ms is safe here, and slower links are not") +
-        (": at a round trip of " + broken->round_trip()) + " (" + broken->name() + ") the ring " +
+        (": at a round trip of " + broken->round_trip()) + " (" + broken->name + ") the ring " +
         (broken->failover.formed ? "breaks without a fault." : "does not form."));
     answer.verdict.emplace_back("totem-sim plan finds timeouts for such links.");
+}
+
+// Names the shortest token from which on no row has a false failure.
+void judge_tokens(const Sweep& sweep, report::Answer& answer) {
+    const std::vector<Duration>& tokens = sweep.question.tokens;
+    if (tokens.size() < 2) {
+        return;
+    }
+    std::optional<Duration> too_short;
+    for (const Cell& cell : sweep.cells) {
+        too_short = cell.stable() ? too_short : std::max(too_short, cell.token);
+    }
+    const auto enough = std::ranges::upper_bound(tokens, too_short.value_or(Duration{}));
+    answer.verdict.push_back(
+        enough == tokens.end()
+            ? "Even a token of " + duration_text(tokens.back()) +
+                  " does not hold the ring together in every row."
+            : "A token of " + duration_text(*enough) + " holds the ring together in every row" +
+                  (too_short ? ", and one of " + time_or(too_short) + " does not." : "."));
 }
 
 void judge_speed(const Sweep& sweep, report::Answer& answer) {
@@ -263,9 +322,9 @@ void judge_speed(const Sweep& sweep, report::Answer& answer) {
     if (!at_rule.p50) {
         return;
     }
-    answer.figures = {{time_or(at_rule.p50), "median write at 2 ms, with " + rule.name()}};
+    answer.figures = {{time_or(at_rule.p50), "median write at 2 ms, with " + rule.name}};
     if (const auto& slow = far.failover.before.writes.p50; slow && far.latency > kRuleOneWay) {
-        answer.verdict.push_back("What the rule buys is speed: with " + rule.name() +
+        answer.verdict.push_back("What the rule buys is speed: with " + rule.name +
                                  ", the median write takes " + time_or(at_rule.p50) +
                                  " at 2 ms, and " + time_or(slow) + " at " + far.round_trip() +
                                  '.');
@@ -281,7 +340,7 @@ void judge_speed(const Sweep& sweep, report::Answer& answer) {
                                  percent_text(lossy.loss_ppm) + ", the p99 of a write is " +
                                  time_or(tail) +
                                  ", because lost tokens and messages have to be resent.");
-        answer.figures.push_back({time_or(tail), "p99 of a write at 2 ms, with " + lossy.name()});
+        answer.figures.push_back({time_or(tail), "p99 of a write at 2 ms, with " + lossy.name});
     }
 }
 
@@ -302,16 +361,34 @@ void judge_gaps(const Sweep& sweep, report::Answer& answer) {
     add_assumption(sweep.runs[0], answer);
 }
 
+// Those about a quorum device depend on the size.
+std::vector<std::string> sweep_notes(const Sweep& sweep) {
+    std::vector<std::string> notes;
+    for (const Experiment& run : sweep.runs) {
+        std::ranges::copy_if(
+            run.cluster.notes, std::back_inserter(notes),
+            [&](const std::string& note) { return std::ranges::count(notes, note) == 0; });
+    }
+    return notes;
+}
+
 std::vector<std::string> sweep_setup(const Sweep& sweep, const Setup& setup) {
     const Experiment& last = sweep.runs[sweep.runs.size() - 2];
-    std::vector<std::string> sentences = last.cluster.notes;
+    std::vector<std::string> sentences = sweep_notes(sweep);
     if (sweep.question.sizes.size() == 1) {
         sentences.insert(sentences.begin(), cluster_sentence(last.cluster));
+    } else if (setup.device) {
+        sentences.insert(sentences.begin(), "Each cluster has a quorum device.");
     }
     sentences.push_back(transport_sentence(last.cluster));
     std::string links = setup.sites.empty() ? "Every link" : "Each link between sites";
-    links += " has the round trip and the loss of its row";
-    links += setup.link.jitter ? ", " + duration_text(*setup.link.jitter) + " jitter" : "";
+    const std::optional<Duration>& jitter = sweep.cells.front().jitter;
+    if (sweep.question.jitters.size() > 1) {
+        links += " has the round trip, the jitter and the loss of its row";
+    } else {
+        links += " has the round trip and the loss of its row";
+        links += jitter ? ", " + duration_text(*jitter) + " jitter" : "";
+    }
     links += setup.link.bandwidth ? ", " + bandwidth_text(*setup.link.bandwidth) : "";
     sentences.push_back(links + '.');
     sentences.push_back(timers_sentence(last.cluster));
@@ -324,16 +401,27 @@ std::vector<std::string> sweep_setup(const Sweep& sweep, const Setup& setup) {
     return sentences;
 }
 
+// totem.token, or its default.
+std::uint32_t token_option(Cluster cluster) {
+    cluster.totem.timers.token_coefficient = 0;
+    return cluster.timers().token;
+}
+
 Json sweep_json(const Sweep& sweep) {
     Json json{{"command", "latency"},
               {"seed", sweep.runs[0].seed},
               {"files_follow_quorum", sweep.runs[0].follows_quorum()},
-              {"notes", sweep.runs[0].cluster.notes}};
-    for (const Cell& cell : sweep.cells) {
+              {"notes", sweep_notes(sweep)}};
+    for (std::size_t index = 0; index < sweep.cells.size(); ++index) {
+        const Cell& cell = sweep.cells[index];
+        const Cluster& cluster = sweep.runs[2 * index].cluster;
         json["rows"].push_back({{"nodes", cell.nodes},
                                 {"latency_ms", milliseconds_json(cell.latency)},
                                 {"round_trip_ms", milliseconds_json(2 * cell.latency)},
                                 {"loss_percent", cell.loss_ppm * 100.0 / kAllLost},
+                                {"jitter_ms", milliseconds_json(cell.jitter.value_or(Duration{}))},
+                                {"totem_token_ms", token_option(cluster)},
+                                {"device_votes", cluster.device_votes()},
                                 {"formed", cell.failover.formed},
                                 {"steady", service_json(cell.failover.before)},
                                 {"messages_per_s", std::llround(cell.throughput)},
@@ -364,7 +452,7 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
             cell.throughput = static_cast<double>(seen.messages.size()) / in_seconds(seen.length);
         }
         if (seen.violation && !violation) {
-            violation = trouble_with(seen).value_or("") + " The row was: " + cell.name() + ", " +
+            violation = trouble_with(seen).value_or("") + " The row was: " + cell.name + ", " +
                         cell.round_trip() + '.';
         }
     };
@@ -378,6 +466,7 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
     add_peer_sections(*sweep, answer.sections);
     answer.plots = sweep_plots(*sweep);
     judge_rule(*sweep, answer);
+    judge_tokens(*sweep, answer);
     judge_speed(*sweep, answer);
     judge_gaps(*sweep, answer);
     overrule(answer, violation);

@@ -41,6 +41,7 @@ struct Partition {
     std::optional<Duration> one_ring{};
     std::optional<Duration> all_writable{};
     std::string read_only{};  // why the first node refuses writes when the run ends
+    Duration overlap{};       // a side that lost the device reported quorum while another wrote
     std::uint64_t seed = 0;
     std::optional<std::string> trouble{};
 };
@@ -76,6 +77,22 @@ Side side_of(const Cluster& cluster, const Observation& seen, const NodeList& no
     return side;
 }
 
+bool loses_device(const Experiment& experiment) {
+    return experiment.timeline.back().kind == Incident::Kind::kDeviceCut;
+}
+
+// Empty if there is no quorum device.
+std::string device_sentence(const Experiment& experiment) {
+    if (loses_device(experiment)) {
+        return "The cut also separates the quorum device from " +
+               experiment.cluster.describe(experiment.timeline.back().nodes) + '.';
+    }
+    return experiment.cluster.quorum.device.model.empty()
+               ? ""
+               : "Every side reaches the quorum device. To put it on one side, write it like "
+                 "--split 1,device/2.";
+}
+
 Partition partition_of(const Experiment& experiment, const Observation& seen) {
     const Incident& incident = experiment.timeline.front();
     const Interval cut{incident.at, incident.at + incident.lasts.value_or(Duration{})};
@@ -88,6 +105,7 @@ Partition partition_of(const Experiment& experiment, const Observation& seen) {
     partition.all_writable = time_until_writable(seen, all, after);
     partition.one_ring = time_until_ring(seen, all, after);
     partition.read_only = seen.nodes.front().back().read_only;
+    partition.overlap = loses_device(experiment) ? time_with_two_quorums(seen) : Duration{};
     partition.seed = experiment.seed;
     partition.trouble = trouble_with(seen);
     return partition;
@@ -110,6 +128,26 @@ std::string side_sentence(const Side& side, bool heals) {
     return name + " can write again " + duration_text(*side.writable) + " after the cut" +
            (heals && more > Duration{} ? ", and later pauses for " + duration_text(more) + '.'
                                        : ".");
+}
+
+void judge_heal(const Partition& partition, report::Answer& answer) {
+    if (partition.all_writable) {
+        answer.verdict.push_back("All nodes are one ring and can write " +
+                                 duration_text(*partition.all_writable) + " after the cut ends.");
+        const auto wrote = [](const Side& side) { return side.quorate && side.writable; };
+        if (std::ranges::count_if(partition.sides, wrote) > 1) {
+            answer.verdict.emplace_back(
+                "Only one side's files are kept. The other's acknowledged writes are undone and "
+                "saved; see pvecm conflict.");
+        }
+    } else {
+        answer.grade = report::Grade::kBad;
+        answer.verdict.emplace_back("The cluster has not healed when the run ends.");
+        if (partition.one_ring && partition.read_only == cfs::to_string(cfs::Obstacle::kConflict)) {
+            answer.verdict.emplace_back(
+                "Both sides have written, so the files stay read-only until you choose one.");
+        }
+    }
 }
 
 void judge_partition(const Partition& partition, report::Answer& answer) {
@@ -137,27 +175,17 @@ void judge_partition(const Partition& partition, report::Answer& answer) {
     for (const Side& side : partition.sides) {
         answer.verdict.push_back(side_sentence(side, partition.all_writable.has_value()));
     }
+    if (quorate.size() == 1 && partition.overlap > Duration{}) {
+        answer.grade = report::Grade::kWarning;
+        answer.verdict.push_back(
+            "The side that loses still reports quorum for " + duration_text(partition.overlap) +
+            " after the other can write. Only fencing keeps it from acting on that.");
+    }
     if (partition.before.ring_changes > 0) {
         answer.grade = std::max(answer.grade, report::Grade::kWarning);
         answer.verdict.emplace_back("The ring also breaks without a cut; see totem-sim plan.");
     }
-    if (partition.all_writable) {
-        answer.verdict.push_back("All nodes are one ring and can write " +
-                                 duration_text(*partition.all_writable) + " after the cut ends.");
-        const auto wrote = [](const Side& side) { return side.quorate && side.writable; };
-        if (std::ranges::count_if(partition.sides, wrote) > 1) {
-            answer.verdict.emplace_back(
-                "Only one side's files are kept. The other's acknowledged writes are undone and "
-                "saved; see pvecm conflict.");
-        }
-    } else {
-        answer.grade = report::Grade::kBad;
-        answer.verdict.emplace_back("The cluster has not healed when the run ends.");
-        if (partition.one_ring && partition.read_only == cfs::to_string(cfs::Obstacle::kConflict)) {
-            answer.verdict.emplace_back(
-                "Both sides have written, so the files stay read-only until you choose one.");
-        }
-    }
+    judge_heal(partition, answer);
 }
 
 std::string votes_text(const Side& side) {
@@ -268,10 +296,13 @@ std::vector<Experiment> with_more_seeds(const Experiment& first, std::uint32_t s
     std::vector<Experiment> experiments(seeds, first);
     const std::chrono::milliseconds hold{first.cluster.timers().hold};
     for (std::uint32_t i = 1; i < seeds; ++i) {
-        Duration& at = experiments[i].timeline.front().at;
+        const Duration at = first.timeline.front().at;
         // Spread over the time for which an idle ring holds the token.
         const Duration earlier = std::min<Duration>(at, kShortLeadIn + hold * i / seeds);
-        experiments[i].length -= std::exchange(at, earlier) - earlier;
+        for (Incident& incident : experiments[i].timeline) {
+            incident.at = earlier;
+        }
+        experiments[i].length -= at - earlier;
         experiments[i].seed += i;
         experiments[i].cluster.files_follow_quorum = first.follows_quorum();
         experiments[i].compare = false;
@@ -296,7 +327,9 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
     }
     answer.title = capitalised(describe(first.timeline.front(), first.cluster));
     answer.setup = setup_sentences(first);
+    answer.setup.push_back(device_sentence(first));
     answer.setup.push_back(load_sentence(first));
+    std::erase(answer.setup, "");
     answer.sections = {before_section(runs[0]), sides_section(first.cluster, runs[0])};
     answer.figures = partition_figures(runs[0]);
     judge_partition(runs[0], answer);
@@ -319,22 +352,30 @@ ReplyOrError ask_partition(const Setup& setup, const PartitionQuestion& question
     if (!experiment) {
         return totem::Unexpected{experiment.error()};
     }
-    std::vector<NodeList> sides = sites_of(experiment->cluster);
+    Split split{.sides = sites_of(experiment->cluster)};
     if (!question.split.empty()) {
-        auto named = parse_sides(experiment->cluster, question.split);
+        auto named = parse_split(experiment->cluster, question.split);
         if (!named) {
             return totem::Unexpected{"--split " + question.split + ": " + named.error()};
         }
-        sides = std::move(*named);
-    } else if (sides.empty()) {
+        split = std::move(*named);
+    } else if (split.sides.empty()) {
         return totem::Unexpected<std::string>{
             "say where the network splits, with --split 1,2/3,4,5 or --sites, or try --all"};
     }
     const Duration settles = settling_time(*experiment);
     const Duration lasts =
         question.lasts.value_or(std::max<Duration>(std::chrono::seconds{30}, settles));
-    experiment->timeline = {
-        {.kind = Incident::Kind::kPartition, .at = question.after, .lasts = lasts, .sides = sides}};
+    experiment->timeline = {{.kind = Incident::Kind::kPartition,
+                             .at = question.after,
+                             .lasts = lasts,
+                             .sides = split.sides}};
+    if (!split.without_device.empty()) {
+        experiment->timeline.push_back({.kind = Incident::Kind::kDeviceCut,
+                                        .at = question.after,
+                                        .lasts = lasts,
+                                        .nodes = split.without_device});
+    }
     experiment->length = question.after + lasts + settles;
     const bool small = experiment->cluster.nodes.size() <= kSeveralSeedsNodesMax;
     return run_partition(

@@ -8,13 +8,18 @@
 #include <system_error>
 #include <utility>
 
+#include <boost/algorithm/string/join.hpp>
+
+#include "sim/ask/device.h"
 #include "sim/ask/preflight.h"
+#include "sim/scenario/toml_table.h"
 
 namespace sim::ask {
 
 namespace {
 
 constexpr std::uint32_t kLetteredSitesMax = 26;
+constexpr const char* kDeviceWord = "device";
 
 std::vector<std::string> pieces(const std::string& text, char separator) {
     std::vector<std::string> found;
@@ -116,10 +121,11 @@ std::optional<std::string> assign_sites(Cluster& cluster, const std::string& tex
     return names.size() < 2 ? std::optional<std::string>("name at least two sites") : std::nullopt;
 }
 
-totem::Result<Experiment, std::string> cluster_and_measured_links(const Setup& setup) {
+totem::Result<Experiment, std::string> cluster_and_measured_links(const Setup& setup,
+                                                                  const std::string& config_text) {
     Experiment experiment;
     if (!setup.config.empty()) {
-        auto cluster = load_cluster(setup.config);
+        auto cluster = parse_cluster(config_text, setup.config);
         if (!cluster) {
             return totem::Unexpected{cluster.error()};
         }
@@ -178,7 +184,15 @@ bool covers(const NodeList& nodes, std::uint32_t node) {
 }  // namespace
 
 totem::Result<Experiment, std::string> make_experiment(const Setup& setup) {
-    auto experiment = cluster_and_measured_links(setup);
+    std::string config_text;
+    if (!setup.config.empty()) {
+        auto text = read_text_file(setup.config);
+        if (!text) {
+            return totem::Unexpected{text.error()};
+        }
+        config_text = std::move(*text);
+    }
+    auto experiment = cluster_and_measured_links(setup, config_text);
     if (!experiment) {
         return experiment;
     }
@@ -190,6 +204,9 @@ totem::Result<Experiment, std::string> make_experiment(const Setup& setup) {
     if (const auto error =
             setup.sites.empty() ? std::nullopt : assign_sites(cluster, setup.sites)) {
         return totem::Unexpected{"--sites " + setup.sites + ": " + *error};
+    }
+    if (const auto error = setup.device ? set_up_device(cluster, config_text) : std::nullopt) {
+        return totem::Unexpected{"--device: " + *error};
     }
     override_timer(cluster.totem.timers.token, setup.token);
     override_timer(cluster.totem.timers.token_coefficient, setup.token_coefficient);
@@ -234,6 +251,36 @@ totem::Result<std::vector<NodeList>, std::string> parse_sides(const Cluster& clu
             "all nodes are on one side; put a / between the sides, as in 1,2/3,4,5"};
     }
     return sides;
+}
+
+totem::Result<Split, std::string> parse_split(const Cluster& cluster, const std::string& text) {
+    const bool names_nodes = find_nodes(cluster, kDeviceWord).has_value();
+    std::string rest;                       // the text without the word
+    std::vector<std::size_t> device_sides;  // positions in `rest`; `text.size()`: a side of its own
+    std::size_t side = 0;
+    for (const std::string& group : pieces(text, '/')) {
+        std::vector<std::string> words = pieces(group, ',');
+        const std::size_t found = names_nodes ? 0 : std::erase(words, kDeviceWord);
+        device_sides.insert(device_sides.end(), found, words.empty() ? text.size() : side);
+        if (!words.empty()) {
+            rest += (side++ == 0 ? "" : "/") + boost::algorithm::join(words, ",");
+        }
+    }
+    if (!device_sides.empty() && cluster.quorum.device.model.empty()) {
+        return totem::Unexpected<std::string>{"the cluster has no quorum device; add --device"};
+    }
+    if (device_sides.size() > 1) {
+        return totem::Unexpected<std::string>{"the device is named twice"};
+    }
+    auto sides = parse_sides(cluster, rest);
+    if (!sides) {
+        return totem::Unexpected{sides.error()};
+    }
+    Split split{.sides = std::move(*sides)};
+    for (const std::size_t at : device_sides) {
+        split.without_device = all_but(cluster, at < side ? split.sides[at] : NodeList{});
+    }
+    return split;
 }
 
 std::vector<NodeList> sites_of(const Cluster& cluster) {

@@ -16,6 +16,7 @@ struct Setup {
     std::string preflight{};  // path of what `pvecm preflight --json` printed; "-" is stdin
     std::optional<std::uint32_t> nodes{};
     std::optional<std::uint32_t> networks{};
+    bool device = false;  // add one, as `pvecm qdevice setup` does
     std::string sites{};  // "2", "1,2,3/4,5" or "east=1-3/west=4,5"
     LinkQuality link{};   // between sites; without sites, of every link
     std::optional<Duration> token{};
@@ -39,6 +40,15 @@ struct Setup {
 // The sides of "1,2/3,4,5". Nodes that it does not name are one more side.
 [[nodiscard]] totem::Result<std::vector<NodeList>, std::string> parse_sides(
     const Cluster& cluster, const std::string& text);
+
+struct Split {
+    std::vector<NodeList> sides{};
+    NodeList without_device{};  // these nodes lose the quorum device too
+};
+// The same, where the word "device" may put the quorum device on a side, as in "1,device/2".
+// Otherwise every side reaches it.
+[[nodiscard]] totem::Result<Split, std::string> parse_split(const Cluster& cluster,
+                                                            const std::string& text);
 
 // The nodes of each site, in the order of their first nodes; empty if there are no sites.
 [[nodiscard]] std::vector<NodeList> sites_of(const Cluster& cluster);

@@ -55,31 +55,6 @@ void add_nodes(const config::ClusterConfig& file, Cluster& cluster) {
     std::ranges::stable_sort(cluster.nodes, {}, &ClusterNode::id);
 }
 
-// The error is for a value with which corosync-qdevice would not start.
-std::optional<std::string> read_device_net(const config::ClusterConfig& file, DeviceNet& device) {
-    if (const config::Key* const key = file.find("quorum.device.net.algorithm")) {
-        if (key->text != "ffsplit" && key->text != "lms" && key->text != "2nodelms" &&
-            key->text != "test") {
-            return file.file + ":" + std::to_string(key->line) +
-                   ": algorithm must be ffsplit, lms or 2nodelms";
-        }
-        device.ffsplit = key->text == "ffsplit";
-    }
-    if (const config::Key* const key =
-            file.find("quorum.device.net.keep_active_partition_tie_breaker")) {
-        device.keeps_active =
-            !device.ffsplit || (key->text != "off" && key->text != "no" && key->text != "0");
-    }
-    if (const config::Key* const key = file.find("quorum.device.net.tie_breaker")) {
-        if (key->text != "lowest" && key->text != "highest" && !whole_number(key->text)) {
-            return file.file + ":" + std::to_string(key->line) +
-                   ": tie_breaker must be lowest, highest or a node id";
-        }
-        device.tie_breaker = key->text;
-    }
-    return std::nullopt;
-}
-
 template <typename Matches>
 NodeList nodes_where(const Cluster& cluster, const Matches& matches) {
     NodeList nodes = cluster.everybody();
@@ -185,12 +160,38 @@ Cluster default_cluster(std::uint32_t nodes) {
     return cluster;
 }
 
+std::optional<std::string> read_device_net(const config::ClusterConfig& file, DeviceNet& device) {
+    if (const config::Key* const key = file.find("quorum.device.net.algorithm")) {
+        if (key->text != "ffsplit" && key->text != "lms" && key->text != "2nodelms" &&
+            key->text != "test") {
+            return file.file + ":" + std::to_string(key->line) +
+                   ": algorithm must be ffsplit, lms or 2nodelms";
+        }
+        device.ffsplit = key->text == "ffsplit";
+    }
+    if (const config::Key* const key =
+            file.find("quorum.device.net.keep_active_partition_tie_breaker")) {
+        device.keeps_active =
+            !device.ffsplit || (key->text != "off" && key->text != "no" && key->text != "0");
+    }
+    if (const config::Key* const key = file.find("quorum.device.net.tie_breaker")) {
+        if (key->text != "lowest" && key->text != "highest" && !whole_number(key->text)) {
+            return file.file + ":" + std::to_string(key->line) +
+                   ": tie_breaker must be lowest, highest or a node id";
+        }
+        device.tie_breaker = key->text;
+    }
+    return std::nullopt;
+}
+
 totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
     const auto text = read_text_file(path);
-    if (!text) {
-        return totem::Unexpected{text.error()};
-    }
-    const config::LoadResult loaded = config::parse(*text, path);
+    return text ? parse_cluster(*text, path) : totem::Unexpected{text.error()};
+}
+
+totem::Result<Cluster, std::string> parse_cluster(const std::string& text,
+                                                  const std::string& path) {
+    const config::LoadResult loaded = config::parse(text, path);
     if (!loaded.config) {
         return totem::Unexpected{config::to_string(loaded.problems.front())};
     }

@@ -1,6 +1,7 @@
 #include "sim/experiment/omissions.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string_view>
 
 #include "sim/scenario/units.h"
@@ -46,7 +47,7 @@ bool is_left_out(const config::Key& key, const config::ClusterConfig& file) {
            kImmaterial.find(word) == std::string_view::npos;
 }
 
-void add_device_notes(const config::ClusterConfig& file, std::vector<std::string>& notes) {
+void add_algorithm_notes(const config::ClusterConfig& file, std::vector<std::string>& notes) {
     const config::Key* const algorithm = file.find("quorum.device.net.algorithm");
     if (algorithm == nullptr || algorithm->text == "ffsplit") {
         return;
@@ -63,6 +64,19 @@ void add_device_notes(const config::ClusterConfig& file, std::vector<std::string
 
 }  // namespace
 
+std::vector<std::string> device_notes(const config::ClusterConfig& file) {
+    if (file.quorum.device.model.empty()) {
+        return {};
+    }
+    const std::chrono::milliseconds timeout{file.quorum.device.timeout};
+    std::vector<std::string> notes{
+        "The quorum device is a model of corosync-qnetd that answers at once. It waits " +
+        duration_text(timeout * 8 / 10) + " for a silent node; the real one waits up to " +
+        duration_text(timeout * 4 / 10) + " more or less."};
+    add_algorithm_notes(file, notes);
+    return notes;
+}
+
 std::vector<std::string> omissions(const config::LoadResult& loaded) {
     const config::ClusterConfig& file = loaded.config.value();  // NOLINT(*-optional-access)
     std::vector<std::string> notes;
@@ -76,14 +90,7 @@ std::vector<std::string> omissions(const config::LoadResult& loaded) {
     if (file.quorum.provider.empty()) {
         notes.emplace_back("The file names no quorum provider; votequorum is simulated.");
     }
-    if (!file.quorum.device.model.empty()) {
-        const std::chrono::milliseconds timeout{file.quorum.device.timeout};
-        notes.push_back(
-            "The quorum device is a model of corosync-qnetd that answers at once. It waits " +
-            duration_text(timeout * 8 / 10) + " for a silent node; the real one waits up to " +
-            duration_text(timeout * 4 / 10) + " more or less.");
-        add_device_notes(file, notes);
-    }
+    std::ranges::copy(device_notes(file), std::back_inserter(notes));
     std::string ignored;
     for (const config::Key& key : file.keys) {
         if (key.line != 0 && std::ranges::count(told, key.line) == 0 && is_left_out(key, file)) {

@@ -10,5 +10,7 @@ namespace sim {
 
 // `loaded` must have a config.
 [[nodiscard]] std::vector<std::string> omissions(const totem::config::LoadResult& loaded);
+// Those of them that are about the model of the quorum device.
+[[nodiscard]] std::vector<std::string> device_notes(const totem::config::ClusterConfig& file);
 
 }  // namespace sim

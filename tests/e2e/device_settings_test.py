@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """What the commands for a quorum device keep, refuse and ask. third_vote_test.py has the usual procedures."""
 
+import json
+import os
 import re
+import subprocess
 import unittest
 
 import changes
@@ -36,6 +39,30 @@ class DeviceSettings(ThirdVoteTest):
         self.assert_refused_unchanged(3, "add", self.lab.address(1), *self.lab.links(3), naming=naming)
         self.assert_refused_unchanged(1, "qdevice", "repair", naming=naming)
         self.lab.shell(3, "test ! -e " + CONF)
+
+    def assert_simulated_alike(self, nodes):
+        def answer(*cluster):
+            done = subprocess.run([os.path.join(harness.BIN, "totem-sim"), "partition", "--all", "--json", *cluster],
+                                  input=self.file(), text=True, capture_output=True, check=True)
+            return json.loads(done.stdout)
+
+        real = answer("--config", "/dev/stdin", "--files-follow-quorum", "no")
+        imagined = answer("--nodes", str(nodes), "--networks", "2", "--device")
+        for field in "nodes", "device_votes", "grade":
+            self.assertEqual(real[field], imagined[field])
+        self.assertEqual(*([(case["name"], case["quorate"]) for case in one["cases"]] for one in (real, imagined)))
+        for ours, theirs in zip(real["cases"], imagined["cases"]):
+            for field in "writable_s", "overlap_s":  # the transport and the seal differ
+                self.assertAlmostEqual(ours[field], theirs[field], delta=0.5, msg=ours["name"])
+
+    def test_the_simulator_makes_the_same_device(self):
+        self.begin()
+        self.assert_simulated_alike(2)
+        self.pvecm(1, "qdevice", "remove")
+        self.add(3, 1)
+        self.allow_ssh_to_qnetd()
+        self.pvecm(1, "qdevice", "setup", self.lab.address(self.arbiter), "-force")
+        self.assert_simulated_alike(3)
 
     def test_a_new_setup_keeps_the_other_settings(self):
         self.begin(spare=0)

@@ -44,4 +44,6 @@ add_test(NAME sim_flapping_line CONFIGURATIONS long
     COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/flapping_line_test.py -v)
 add_test(NAME sim_quarantine COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/quarantine_test.py -v)
 add_test(NAME sim_answers COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/answers_test.py -v)
-set_tests_properties(sim_flapping_line sim_quarantine sim_commands sim_twins sim_answers PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
+add_test(NAME sim_options COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/options_test.py -v)
+set_tests_properties(sim_flapping_line sim_quarantine sim_commands sim_twins sim_answers sim_options
+    PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
