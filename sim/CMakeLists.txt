@@ -51,7 +51,7 @@ quorate_shell(sim_machines
     node/cfs_program.cc node/client_process.cc node/frame_trace.cc node/node_networks.cc node/ring_id_file.cc
     node/ring_machine.cc node/sealed_port.cc node/service_trace.cc node/sim_node.cc node/sim_node_clients.cc
     node/sim_node_effects.cc node/sim_node_files.cc node/sim_node_frames.cc node/stack_machine.cc node/store_disk.cc
-    node/store_host.cc
+    node/store_host.cc node/disk_log.cc
     cluster/administrator.cc cluster/arbiter.cc cluster/fault_injector.cc cluster/quorum_device.cc
     cluster/link_move.cc cluster/record_traps.cc cluster/config_editor.cc cluster/config_repair.cc cluster/sleepers.cc cluster/images.cc cluster/plan_check.cc
     cluster/true_versions.cc
@@ -72,7 +72,7 @@ quorate_shell(sim_checkers
     checkers/safe_delivery.cc checkers/status_values.cc checkers/two_sides.cc
     checkers/virtual_synchrony.cc checkers/config_convergence.cc
     checkers/lease.cc checkers/config_reloads.cc checkers/config_installs.cc checkers/booting_keepers.cc
-    checkers/known_votes.cc checkers/dropped_device.cc
+    checkers/known_votes.cc checkers/dropped_device.cc checkers/kept_change.cc
     ${property_rows_source}
     DEPENDS sim_model sim_oracle)
 sim_hide(sim_checkers ${machine_folders} ${runner_folders})

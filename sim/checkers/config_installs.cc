@@ -50,7 +50,7 @@ bool ConfigInstalls::is_durable(std::uint64_t ticket, std::uint32_t node) const 
     }
     const NodeMask disks = files_->holders(*ref) | files_->former_holders(*ref);
     const FileLedger::Step& step = files_->step(*ref);
-    return step.quorum.may_suffice(disks) || files_->may_suffice(node, disks) ||
+    return step.quorum->may_suffice(disks) || files_->may_suffice(node, disks) ||
            (step.overridden && disks != 0);
 }
 

@@ -95,7 +95,9 @@ class FileConflicts : public Checker {
 
     [[nodiscard]] oracle::Conflict conflict(Ref a, Ref b, const Node& node, bool two_node) const {
         const NodeMask forgot = ledger_->former_holders(ledger_->side(a, b).back());
-        const auto helps = [forgot](const Step& step) { return (step.quorum.group & forgot) != 0; };
+        const auto helps = [forgot](const Step& step) {
+            return (step.quorum->group & forgot) != 0;
+        };
         return {
             .two_clusters = ledger_->fork(a, b) == FileLedger::kRoot,
             .forgotten = ledger_->side_has(b, a, helps),
@@ -129,9 +131,9 @@ class FileConflicts : public Checker {
             while (!step.overridden && ledger_->step(before).overridden) {
                 before = ledger_->step(before).parent;
             }
-            return (overrode || (step.quorum.group & overridden_) != 0) &&
-                   (!step.quorum.same_votes(ledger_->step(step.parent).quorum) ||
-                    !step.quorum.same_votes(ledger_->step(before).quorum));
+            return (overrode || (step.quorum->group & overridden_) != 0) &&
+                   (!step.quorum->same_votes(*ledger_->step(step.parent).quorum) ||
+                    !step.quorum->same_votes(*ledger_->step(before).quorum));
         };
         const auto binds = [&](Ref ref) {
             const Step& step = ledger_->step(ref);

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "sim/checkers/unsaved_changes.h"
 
@@ -16,9 +17,6 @@ std::string text(const cfs::Outcome& outcome) {
 }
 
 constexpr std::uint8_t kUnlink = 6;  // as a record's kind
-
-// More than a run of a minute has. What begins further back in a longer one is not judged.
-constexpr std::size_t kModelsMax = 8192;
 
 // Which promise a wrong answer breaks first.
 const char* property_of(const cfs::Record& record, cfs::Errno right) {
@@ -42,89 +40,111 @@ const char* property_of(const cfs::Record& record, cfs::Errno right) {
 
 }  // namespace
 
-FileContent::State* FileContent::state_at(const FilePlace& place) {
-    const auto ref = ledger_->find(place);
-    const auto found = ref ? states_.find(*ref) : states_.end();
-    return found == states_.end() ? nullptr : &found->second;
+std::optional<FileLedger::Ref> FileContent::known(std::optional<Ref> ref) const {
+    const auto index = static_cast<std::size_t>(ref.value_or(FileLedger::kRoot));
+    return index < states_.size() && states_[index].known ? ref : std::nullopt;
+}
+
+ModelCache::Model FileContent::files_at(Ref ref) {
+    std::vector<Ref> way;  // back to files that are at hand
+    ModelCache::Model files = models_.find(ref);
+    for (Ref at = ref; files == nullptr; files = models_.find(at)) {
+        way.push_back(std::exchange(at, ledger_->step(at).parent));
+    }
+    if (way.empty()) {
+        return files;
+    }
+    files = std::make_shared<FileModel>(*files);
+    for (; !way.empty(); way.pop_back()) {
+        if (const State& state = state_at(way.back()); state.outcome.error == cfs::Errno::kOk) {
+            perform(state, *files);
+        }
+    }
+    models_.add(ref, files);
+    return files;
+}
+
+// A replica may raise the version past one that another history has had.
+bool FileContent::raises_version(const cfs::Record& record) const {
+    for (std::size_t ref = record.kind == kDiscardChunks ? ledger_->steps() : 0; ref != 0; --ref) {
+        if (ledger_->step(static_cast<Ref>(ref)).version == record.outcome.version - 1) {
+            return true;
+        }
+    }
+    return false;
 }
 
 // What a replica wants itself follows from what is known: its own old parts go, and an unlock is
 // that of the request whose time it has.
-std::optional<cfs::Change> FileContent::change_of(const cfs::Record& record) const {
-    if (record.kind == kDiscardChunks) {
-        // A replica may raise the version past one that another history has had.
-        const std::uint64_t above = record.outcome.version - 1;
-        for (std::size_t ref = ledger_->steps(); ref != 0; --ref) {
-            if (ledger_->step(static_cast<FileLedger::Ref>(ref)).version == above) {
-                return cfs::RaiseVersion{above};
-            }
-        }
-        return cfs::DiscardChunks{record.id.node, record.id.life};
+cfs::Outcome FileContent::perform(const State& state, FileModel& files) const {
+    const auto apply = [&](cfs::Change change, const FileModel::Meant& meant) {
+        return files.apply({state.id, state.time, std::move(change)}, meant, state.outcome.inode);
+    };
+    if (state.kind == kDiscardChunks) {
+        return state.raises_version ? apply(cfs::RaiseVersion{state.outcome.version - 1}, {})
+                                    : apply(cfs::DiscardChunks{state.id.node, state.id.life}, {});
     }
-    const FileLedger::Wish* const wish = ledger_->wish(record.time);
-    if (wish == nullptr || wish->what == nullptr) {
-        return std::nullopt;
+    const Request& request = requests_.at(state.time);
+    KeptChange::Room room;
+    const cfs::Change change = request.change.unpack(room);
+    const auto* const unlock = std::get_if<cfs::RequestUnlock>(&change);
+    if (state.kind == kUnlock && unlock != nullptr) {
+        return apply(cfs::Unlock{unlock->inode, unlock->version}, request.meant);
     }
-    const auto* const request = std::get_if<cfs::RequestUnlock>(&wish->what->change);
-    if (record.kind == kUnlock && request != nullptr) {
-        return cfs::Unlock{request->inode, request->version};
-    }
-    if (record.kind == kUnlink && std::holds_alternative<cfs::Put>(wish->what->change)) {
-        return cfs::kPutStandIn;
-    }
-    return wish->what->change;
+    const bool stands_in = state.kind == kUnlink && request.change.is_put();
+    return apply(stands_in ? cfs::kPutStandIn : change, request.meant);
 }
 
-// The files that were at the paths when the caller opened them, perhaps in another history.
-FileModel::Meant FileContent::meant_by(const cfs::Record& record) {
-    FileModel::Meant meant;
-    const FileLedger::Wish* const wish = ledger_->wish(record.time);
-    if (wish == nullptr || wish->what == nullptr) {
-        return meant;
+// The caller means the files that were at the paths when it opened them, perhaps in another
+// history.
+void FileContent::on(const FileAsked& event) {
+    if (event.what == nullptr) {
+        return;
     }
-    for (const OpenFile& opened : wish->what->opened) {
-        const State* const then = state_at(opened.place);
-        if (const auto file =
-                then != nullptr ? then->files->identity_at(opened.path) : std::nullopt) {
+    FileModel::Meant meant;
+    for (const OpenFile& opened : event.what->opened) {
+        const auto then = known(opened.place);
+        if (const auto file = then ? files_at(*then)->identity_at(opened.path) : std::nullopt) {
             meant.emplace_back(opened.inode, *file);
         }
     }
-    return meant;
+    requests_.emplace(event.ticket, Request{KeptChange(event.what->change), std::move(meant)});
 }
 
 void FileContent::on(const FileApplied& event) {
     const cfs::Record& record = *event.record;
-    const State* const before = ledger_->fresh() ? state_at(event.before) : nullptr;
-    const auto change = change_of(record);
-    if (change && std::holds_alternative<cfs::Put>(*change) &&
-        (older_ & mask_of(event.where.node)) != 0) {
-        violate(event.where, "S26", "a Put would make this node's release read-only");
+    if (record.kind != kDiscardChunks) {
+        const auto request = requests_.find(record.time);
+        if (request == requests_.end()) {
+            return;
+        }
+        if (request->second.change.is_put() && record.kind != kUnlink &&
+            (older_ & mask_of(event.where.node)) != 0) {
+            violate(event.where, "S26", "a Put would make this node's release read-only");
+        }
     }
-    if (before == nullptr || !change) {
+    const auto before = ledger_->fresh() ? known(event.before) : std::nullopt;
+    if (!before) {
         return;
     }
-    State next{std::make_shared<FileModel>(*before->files), {}, {}};
-    next.outcome = next.files->apply({record.id, record.time, *change}, meant_by(record),
-                                     record.outcome.inode);
-    if (!(next.outcome == record.outcome)) {
-        violate(event.where, property_of(record, next.outcome.error),
+    const Ref ref = ledger_->replica(event.where.node).applied;
+    states_.resize(ledger_->steps() + 1);
+    state_at(ref) = {true,        raises_version(record), record.kind, record.id,
+                     record.time, record.outcome,         {}};
+    const ModelCache::Model earlier = files_at(*before);
+    const auto files = std::make_shared<FileModel>(*earlier);
+    const cfs::Outcome outcome = perform(state_at(ref), *files);
+    if (!(outcome == record.outcome)) {
+        violate(event.where, property_of(record, outcome.error),
                 "operation " + std::to_string(record.kind) + " on " + record.subject + " at " +
                     text(record.position) + " came to " + text(record.outcome) + ", not " +
-                    text(next.outcome));
+                    text(outcome));
     }
-    if (next.files->identity_at(record.subject) == record.time) {
+    if (files->identity_at(record.subject) == record.time) {
         check_new_inode(event);
     }
-    if (next.outcome.error == cfs::Errno::kOk) {
-        ++models_;
-    } else {
-        next.files = before->files;
-    }
-    states_.emplace(ledger_->replica(event.where.node).applied, std::move(next));
-    while (models_ > kModelsMax) {
-        models_ -= states_.begin()->second.files.use_count() == 1 ? 1 : 0;
-        states_.erase(states_.begin());
-    }
+    // A refused operation leaves the files as they were.
+    models_.add(ref, outcome.error == cfs::Errno::kOk ? files : earlier);
 }
 
 // Any history may have given the number before, and a descriptor of that file may still be open.
@@ -139,13 +159,12 @@ void FileContent::check_new_inode(const FileApplied& event) {
 }
 
 void FileContent::on(const FileAnswered& event) {
-    const auto turn = ledger_->turn(event.ticket, event.where.node);
-    const auto found = turn ? states_.find(*turn) : states_.end();
-    if (event.refusal == cfs::Refusal::kNone && found != states_.end() &&
-        !(found->second.outcome == event.outcome)) {
+    const auto turn = known(ledger_->turn(event.ticket, event.where.node));
+    if (event.refusal == cfs::Refusal::kNone && turn &&
+        !(state_at(*turn).outcome == event.outcome)) {
         violate(event.where, "S4",
                 "wish " + std::to_string(event.ticket) + " was answered " + text(event.outcome) +
-                    ", not " + text(found->second.outcome));
+                    ", not " + text(state_at(*turn).outcome));
     }
 }
 
@@ -170,13 +189,13 @@ void FileContent::on(const FileAdopted& event) {
         }
         return;
     }
-    const State* const own = state_at(event.before);
-    const State* const fork = state_at(ledger_->step(ledger_->fork(*before, *after)).place);
-    const State* const adopted = state_at(place);
-    if (own == nullptr || fork == nullptr || adopted == nullptr) {
+    if (!known(before) || !known(after)) {
         return;
     }
-    const PartedFiles parted{own->files.get(), fork->files.get(), adopted->files.get()};
+    const ModelCache::Model own = files_at(*before);
+    const ModelCache::Model fork = files_at(ledger_->fork(*before, *after));
+    const ModelCache::Model adopted = files_at(*after);
+    const PartedFiles parted{own.get(), fork.get(), adopted.get()};
     for (const oracle::Write& change : dropped_changes(parted, saved.entries)) {
         if (const auto breach = oracle::judge_saving(change)) {
             violate(event.where, breach->property,
@@ -187,23 +206,22 @@ void FileContent::on(const FileAdopted& event) {
 
 // The first tree at a place is compared whole, those after it by its digest.
 void FileContent::on(const FileRead& event) {
-    State* const state = event.tree == nullptr ? nullptr : state_at(event.place);
-    if (state == nullptr || state->compared == event.tree->summary().digest) {
+    const auto ref = event.tree == nullptr ? std::nullopt : known(event.place);
+    if (!ref || state_at(*ref).compared == event.tree->summary().digest) {
         return;
     }
-    const std::string difference = state->files->difference(*event.tree);
+    const std::string difference = files_at(*ref)->difference(*event.tree);
     if (!difference.empty()) {
         violate(event.where, "S4",
                 "caller " + std::to_string(event.caller) + " sees at " + text(event.place) + ": " +
                     difference);
     }
-    state->compared = event.tree->summary().digest;
+    state_at(*ref).compared = event.tree->summary().digest;
 }
 
 void FileContent::on(const FilesSettled& event) {
-    State* const state = event.tree == nullptr ? nullptr : state_at(event.place);
-    const std::string difference =
-        state == nullptr ? std::string() : state->files->whole_difference(*event.tree);
+    const auto ref = event.tree == nullptr ? std::nullopt : known(event.place);
+    const std::string difference = ref ? files_at(*ref)->whole_difference(*event.tree) : "";
     if (!difference.empty()) {
         violate(event.where, "S3",
                 "long after the heal, at " + text(event.place) + ": " + difference);

@@ -9,12 +9,16 @@
 // had changed it. A replica that is only behind saves no file.
 #pragma once
 
+#include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "sim/checkers/file_model.h"
+#include "sim/checkers/kept_change.h"
+#include "sim/checkers/model_cache.h"
 #include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
 
@@ -25,10 +29,11 @@ class FileContent : public Checker {
     // `older`: the nodes that stand for a release without Put.
     FileContent(Findings& findings, const FileLedger& ledger, NodeMask older = 0)
         : Checker("file-content", findings), ledger_(&ledger), older_(older) {
-        states_[FileLedger::kRoot];
+        states_.emplace_back().known = true;
     }
 
     using Checker::on;
+    void on(const FileAsked& event) override;
     void on(const FileApplied& event) override;
     void on(const FileAnswered& event) override;
     void on(const FileAdopted& event) override;
@@ -36,22 +41,38 @@ class FileContent : public Checker {
     void on(const FilesSettled& event) override;
 
   private:
+    using Ref = FileLedger::Ref;
+    struct Request {
+        KeptChange change;
+        FileModel::Meant meant;
+    };
+    // The operation that led to a step of the ledger, from which its files can be made again.
     struct State {
-        // A refused operation leaves the files as they were, and shares them.
-        std::shared_ptr<FileModel> files = std::make_shared<FileModel>();
-        cfs::Outcome outcome;                 // of the operation that led to it
+        bool known = false;  // all the way from the root
+        bool raises_version = false;
+        std::uint8_t kind = 0;
+        cfs::OperationId id;
+        std::uint64_t time = 0;
+        cfs::Outcome outcome;
         std::optional<cfs::Digest> compared;  // of a tree that was found to be the same
     };
     // Absent where nobody knows what led to it.
-    [[nodiscard]] State* state_at(const FilePlace& place);
-    [[nodiscard]] std::optional<cfs::Change> change_of(const cfs::Record& record) const;
-    [[nodiscard]] FileModel::Meant meant_by(const cfs::Record& record);
+    [[nodiscard]] std::optional<Ref> known(std::optional<Ref> ref) const;
+    [[nodiscard]] std::optional<Ref> known(const FilePlace& place) const {
+        return known(ledger_->find(place));
+    }
+    [[nodiscard]] State& state_at(Ref ref) { return states_[static_cast<std::size_t>(ref)]; }
+    // `ref` is known.
+    [[nodiscard]] ModelCache::Model files_at(Ref ref);
+    [[nodiscard]] bool raises_version(const cfs::Record& record) const;
+    cfs::Outcome perform(const State& state, FileModel& files) const;
     void check_new_inode(const FileApplied& event);
 
     const FileLedger* ledger_;
     NodeMask older_;
-    std::map<FileLedger::Ref, State> states_;
-    std::size_t models_ = 1;                              // different ones in states_
+    std::map<std::uint64_t, Request> requests_;  // by ticket
+    std::deque<State> states_;                   // by step
+    ModelCache models_;
     std::map<cfs::Inode, FileModel::Identity> creators_;  // in all histories
 };
 

@@ -40,8 +40,8 @@ void FileHistory::check_effects(const Where& where, std::uint64_t ticket) {
         const bool done = wish->refusal == cfs::Refusal::kNone;
         write.reply = done ? oracle::Reply::kAcknowledged : oracle::Reply::kRefused;
     }
-    for (const Ref ref : wish->applied) {
-        write.effects += ledger_->related(ref, wish->applied.back()) ? 1 : 0;
+    for (const Ref ref : ledger_->turns(*wish)) {
+        write.effects += ledger_->related(ref, wish->last_turn) ? 1 : 0;
     }
     if (const auto breach = oracle::judge_effects(write)) {
         violate(where, breach->property, breach->evidence);

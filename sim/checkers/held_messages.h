@@ -53,7 +53,7 @@ class HeldMessages : public Checker {
     // Each of `nodes` has had all messages up to this one.
     Seq held_by(NodeMask nodes, const RingId& id, const Ledger::Ring& ring) {
         std::uint32_t& count = held_[{id, nodes}];
-        while (count < ring.entries.size() && (nodes & ~ring.entries[count].holders) == 0) {
+        while (count < ring.size() && (nodes & ~ledger_->at(ring, count).holders) == 0) {
             ++count;
         }
         return ring.base + count;

@@ -48,6 +48,11 @@ class LockExpiry : public Checker {
         nodes_[event.where.node].timekeeper = synced.empty() ? 0 : totem::raw(synced.front()) - 1;
     }
 
+    void on(const FileAsked& event) override {
+        if (event.what && std::holds_alternative<cfs::RequestUnlock>(event.what->change)) {
+            asked_[event.ticket] = std::get<cfs::RequestUnlock>(event.what->change);
+        }
+    }
     void on(const FileApplied& event) override {
         const cfs::Record& record = *event.record;
         const auto* const request = record.kind == kUnlock ? request_of(record.time) : nullptr;
@@ -95,10 +100,8 @@ class LockExpiry : public Checker {
     };
 
     [[nodiscard]] const cfs::RequestUnlock* request_of(std::uint64_t ticket) const {
-        const FileLedger::Wish* const wish = ledger_->wish(ticket);
-        return wish == nullptr || wish->what == nullptr
-                   ? nullptr
-                   : std::get_if<cfs::RequestUnlock>(&wish->what->change);
+        const auto found = asked_.find(ticket);
+        return found == asked_.end() ? nullptr : &found->second;
     }
     [[nodiscard]] Duration age(const cfs::RequestUnlock& request, Instant now) const {
         const auto found = versions_.find(request.version);
@@ -115,6 +118,7 @@ class LockExpiry : public Checker {
 
     const FileLedger* ledger_;
     std::vector<Node> nodes_;
+    std::map<std::uint64_t, cfs::RequestUnlock> asked_;  // by ticket
     std::map<std::uint64_t, Instant> versions_;  // of the tree, and when each was first reached
     std::map<std::pair<cfs::Inode, std::uint64_t>, std::uint32_t> requests_;  // for expired locks
     std::multimap<Instant, Duration> jumps_;                                  // of all clocks

@@ -8,8 +8,8 @@ MessageOrder::MessageOrder(Findings& findings, const Ledger& ledger, std::uint32
 void MessageOrder::on(const Started& event) { processes_[event.where.node] = {}; }
 
 void MessageOrder::on(const Originated& event) {
-    const auto* entry = ledger_->find(event.ring, event.seq);
-    if (entry == nullptr) {
+    const auto entry = ledger_->find(event.ring, event.seq);
+    if (!entry) {
         violate(event.where, "R2", "originated outside its ring: " + text(event.seq));
         return;
     }
@@ -35,8 +35,8 @@ void MessageOrder::on(const Configured& event) {
 }
 
 void MessageOrder::check_content(const Delivered& event) {
-    const auto* entry = ledger_->find(event.ring, event.seq);
-    if (entry == nullptr || !entry->known) {
+    const auto entry = ledger_->find(event.ring, event.seq);
+    if (!entry || !entry->known) {
         violate(event.where, "E1.2", "delivered what nobody originated: " + text(event.seq));
         return;
     }
@@ -58,8 +58,8 @@ void MessageOrder::check_content(const Delivered& event) {
 
 void MessageOrder::check_gap(const Delivered& event, const Process& process) {
     for (Seq seq = process.last + 1; seq < event.seq; ++seq) {
-        const auto* entry = ledger_->find(event.ring, seq);
-        if (entry != nullptr && entry->recovery) {
+        const auto entry = ledger_->find(event.ring, seq);
+        if (entry && entry->recovery) {
             continue;
         }
         if (!process.transitional) {
@@ -68,7 +68,7 @@ void MessageOrder::check_gap(const Delivered& event, const Process& process) {
                         " skipped in a regular configuration");
             return;
         }
-        if (entry != nullptr && entry->known && (process.members & mask_of(entry->node)) != 0) {
+        if (entry && entry->known && (process.members & mask_of(entry->node)) != 0) {
             violate(event.where, "E6.3",
                     "number " + text(seq) + " of node " + std::to_string(entry->node + 1) +
                         " skipped, which is a member of the transitional configuration " +

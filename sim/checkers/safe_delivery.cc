@@ -16,13 +16,11 @@ void SafeDelivery::on(const Configured& event) {
         return;
     }
     left->second.gone |= self;
-    for (std::size_t i = 0; i < left->second.promises.size(); ++i) {
-        const Promise& promise = left->second.promises[i];
+    for (const auto& [index, promise] : left->second.promises) {
         if ((promise.to & ~promise.kept & self) != 0) {
             const auto* ring = ledger_->find(from);
             violate(event.where, "E7.1",
-                    "left ring " + text(from) + " without message " +
-                        text(ring->base + static_cast<std::uint32_t>(i) + 1) +
+                    "left ring " + text(from) + " without message " + text(ring->base + index + 1) +
                         ", which others delivered as safe to it");
             return;
         }
@@ -45,15 +43,13 @@ void SafeDelivery::check_held(const Delivered& event, const Ledger::Ring& ring,
     }
 }
 
-void SafeDelivery::note_promise(const Delivered& event, Seq base) {
-    Ring& ring = rings_[event.ring];
-    const std::uint32_t index = event.seq - base - 1;
-    if (ring.promises.empty()) {
+void SafeDelivery::note_promise(const Delivered& event, const Ledger::Ring& truth) {
+    const auto [found, first] = rings_.try_emplace(event.ring);
+    if (first) {
         applies("E7");  // once for each ring
     }
-    if (ring.promises.size() <= index) {
-        ring.promises.resize(std::size_t{index} + 1);
-    }
+    Ring& ring = found->second;
+    const std::uint32_t index = event.seq - truth.base - 1;
     Promise& promise = ring.promises[index];
     promise.to |= last_[event.where.node].members;
     promise.kept |= mask_of(event.where.node);
@@ -63,6 +59,11 @@ void SafeDelivery::note_promise(const Delivered& event, Seq base) {
                     " delivered to " + members_text(promise.to) + ", but " + members_text(without) +
                     " went on without it");
     }
+    // Once all members have delivered it, none can leave without it, and a further delivery is a
+    // violation that MessageOrder reports.
+    if (((truth.members | promise.to) & ~promise.kept) == 0) {
+        ring.promises.erase(index);
+    }
 }
 
 void SafeDelivery::on(const Delivered& event) {
@@ -70,12 +71,12 @@ void SafeDelivery::on(const Delivered& event) {
         return;
     }
     const auto* ring = ledger_->find(event.ring);
-    const auto* entry = ledger_->find(event.ring, event.seq);
-    if (ring == nullptr || entry == nullptr) {
+    const auto entry = ledger_->find(event.ring, event.seq);
+    if (ring == nullptr || !entry) {
         return;  // MessageOrder reports it
     }
     check_held(event, *ring, *entry);
-    note_promise(event, ring->base);
+    note_promise(event, *ring);
 }
 
 }  // namespace sim

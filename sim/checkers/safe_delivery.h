@@ -28,11 +28,11 @@ class SafeDelivery : public Checker {
         NodeMask kept = 0;
     };
     struct Ring {
-        NodeMask gone = 0;              // who has gone on to another ring
-        std::vector<Promise> promises;  // by number behind the ring's first
+        NodeMask gone = 0;                          // who has gone on to another ring
+        std::map<std::uint32_t, Promise> promises;  // by number behind the ring's first
     };
     void check_held(const Delivered& event, const Ledger::Ring& ring, const Ledger::Entry& entry);
-    void note_promise(const Delivered& event, Seq base);
+    void note_promise(const Delivered& event, const Ledger::Ring& truth);
 
     const Ledger* ledger_;
     std::vector<Configured> last_;

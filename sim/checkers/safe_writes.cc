@@ -67,7 +67,8 @@ void SafeWrites::on(const FileApplied& event) {
     const std::uint64_t ticket = ticket_of(event.record->kind, event.record->time);
     if (!waived_ && ledger_->fresh() && cfs::is_change(*event.record) &&
         !exempt_.contains(ticket)) {
-        ordinary_.insert(ledger_->replica(event.where.node).applied);
+        ordinary_.resize(ledger_->steps() + 1);
+        ordinary_[static_cast<std::size_t>(ledger_->replica(event.where.node).applied)] = true;
     }
 }
 
@@ -80,7 +81,8 @@ void SafeWrites::on(const FileAnswered& event) {
     if (event.refusal != cfs::Refusal::kNone || !ref) {
         return;
     }
-    const bool ordinary = ordinary_.contains(*ref);
+    const auto index = static_cast<std::size_t>(*ref);
+    const bool ordinary = index < ordinary_.size() && ordinary_[index];
     if (!ledger_->trusted()) {
         const char* const excuse = ledger_->step(*ref).committed ? nullptr : "an override";
         applies("S3", ordinary && !disk_lost_ ? excuse : "a lost backlog");

@@ -48,8 +48,8 @@ class SafeWrites : public Checker {
     bool waived_;
     std::vector<Disk> disks_;
     std::set<std::uint64_t> exempt_;  // tickets of HA, and of truncations to nothing
-    std::set<Ref> ordinary_;
-    Ref last_ = FileLedger::kRoot;  // the furthest of them that a regular epoch has acknowledged
+    std::vector<bool> ordinary_;      // by step
+    Ref last_ = FileLedger::kRoot;    // the furthest of them that a regular epoch has acknowledged
     std::uint64_t last_epoch_ = 0;
     bool disk_lost_ = false;  // or rolled back, or replaced
 };

@@ -18,7 +18,7 @@ namespace sim {
 using totem::Duration;
 
 inline constexpr std::uint32_t kExperimentNodesMax = 128;
-inline constexpr std::chrono::seconds kExperimentLengthMax{3600};
+inline constexpr std::chrono::seconds kExperimentLengthMax{48 * 3600};
 inline constexpr std::chrono::seconds kFloodLengthMax{10};
 inline constexpr std::chrono::seconds kWatchdog{60};  // of Proxmox VE's HA
 

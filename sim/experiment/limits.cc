@@ -26,10 +26,10 @@ constexpr std::uint32_t kWriteBytesMax = 64 * 1024;
 constexpr std::uint32_t kNetmtuLeast = 576;
 constexpr std::uint32_t kNetmtuMost = 65000;
 constexpr std::uint64_t kBandwidthLeast = 1000;
-// These keep a run within minutes and about 2 GB.
-constexpr double kMessagesMax = 2e6;
+constexpr std::chrono::seconds kTimeoutMax{3600};
+// These keep a run within about 2 GB.
+constexpr double kRequestsMax = 4e6;
 constexpr double kFramesMax = 5e7;
-constexpr double kStoredBytesMax = 1e9;
 
 bool within_cluster(const NodeList& nodes, const Cluster& cluster) {
     return std::ranges::all_of(nodes,
@@ -58,8 +58,8 @@ Refusal cluster_error(const Cluster& cluster) {
         return "netmtu must be " + std::to_string(kNetmtuLeast) + " to " + std::to_string(most);
     }
     if (std::chrono::milliseconds{std::max(cluster.timers().token, cluster.timers().consensus)} >
-        kExperimentLengthMax) {
-        return "token and consensus may be at most " + duration_text(kExperimentLengthMax);
+        kTimeoutMax) {
+        return "token and consensus may be at most " + duration_text(kTimeoutMax);
     }
     totem::config::Report report("");
     totem::config::check_timers(cluster.as_config(), report);
@@ -113,8 +113,8 @@ Refusal volume_error(const Experiment& experiment) {
     const double messages =
         sent * (1 + load.message_bytes / mtu) +
         writes * ((load.replaces ? 3 : 1) * (1 + 2 * nodes) + load.write_bytes / mtu);
-    const double share = std::max({messages / kMessagesMax, messages * nodes / kFramesMax,
-                                   writes * load.write_bytes * nodes / kStoredBytesMax});
+    const double requests = sent + writes * (load.replaces ? 3 : 1);
+    const double share = std::max(requests / kRequestsMax, messages * nodes / kFramesMax);
     if (share > 1) {
         const auto longest = std::chrono::duration_cast<Duration>(experiment.length / share);
         return "with this workload a run may last at most " + duration_text(longest) +

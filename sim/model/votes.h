@@ -28,6 +28,7 @@ class Votes {
         }
         return sum;
     }
+    friend bool operator==(const Votes&, const Votes&) = default;
 
   private:
     std::vector<std::uint32_t> given_;  // the nodes beyond it have one vote

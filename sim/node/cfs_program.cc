@@ -222,6 +222,7 @@ void CfsProgram::run(const GroupWhere& at, Doors& doors) {
             recorder_->publish(FileStoreFailed{at.where, *kind});
         }
     }
+    wishes_.clear();
 }
 
 void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
@@ -377,6 +378,7 @@ void CfsProgram::look_around(const Where& where, std::uint32_t caller) {
 void CfsProgram::let_callers_act(const Where& where) {
     const auto ask = [&](const auto& act, std::uint32_t process = 0) {
         recorder_->publish(FileAsked{where, act.ticket, act.wish, process != 0});
+        wishes_.push_back(act.wish);
         inputs_.emplace_back(cfs::Submit{.ticket = act.ticket,
                                          .time = act.ticket,
                                          .change = act.wish->change,
@@ -414,7 +416,7 @@ void CfsProgram::let_callers_act(const Where& where) {
         look_around(where, act->caller);
         if (act->wish) {
             ask(*act);
-            return;  // its views live until the next one acts
+            return;
         }
     }
 }

@@ -12,6 +12,7 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "cfs/core/deferred/may_defer.h"
 #include "cfs/core/replica/member.h"
@@ -117,6 +118,7 @@ class CfsProgram final : public Program {
     std::unique_ptr<cfs::Member> member_;
     cfs::MemberEffects effects_;
     std::deque<cfs::ReplicaInput> inputs_;  // to be handed in next
+    std::vector<WishRef> wishes_;           // what the views in `inputs_` point into
     std::optional<Instant> wake_at_;        // the member's deadline, in the node's time
     FilePlace seen_;                        // of the state, as told to the recorder
     std::shared_ptr<const cfs::TreeView> readers_tree_;

@@ -71,8 +71,8 @@ void FrameTrace::publish_data(const Where& where, const totem::Datagram& datagra
     }
     recorder_->publish(Spoke{where, static_cast<std::uint8_t>(totem::FrameType::kData),
                              header->ring, header->seq});
-    const auto* known = recorder_->ledger().find(header->ring, header->seq);
-    if (header->system_from != id_of(where.node) || (known != nullptr && known->bytes_known)) {
+    const auto known = recorder_->ledger().find(header->ring, header->seq);
+    if (header->system_from != id_of(where.node) || (known && known->bytes_known)) {
         return;
     }
     Originated event{

@@ -21,22 +21,22 @@ cfs::Store::Loaded StoreDisk::open() {
     commit_.reset();
     due_.reset();
     broken_ = false;
-    return fold(log_);
+    return log_.load();
 }
 
 bool StoreDisk::replace_if_damaged() {
     if (!std::exchange(damaged_, false)) {
         return false;
     }
-    log_.resize(durable_);
-    const cfs::StoredState lost(fold(log_));
-    log_.clear();
+    log_.cut(durable_);
+    const cfs::StoredState lost(log_.load());
+    log_.cut(0);
     dropped_.clear();
     if (lost.promise().epoch != 0) {
         cfs::Batch batch;
         batch.promise =
             cfs::promise_after_damage(cfs::mark_of(lost.promise(), lost.position_after({})));
-        log_.push_back(std::make_shared<const cfs::Batch>(std::move(batch)));
+        log_.add(std::make_shared<const cfs::Batch>(std::move(batch)));
     }
     durable_ = log_.size();
     return true;
@@ -64,7 +64,8 @@ std::optional<StoreDisk::Answer> StoreDisk::settle(Instant now) {
             due_.reset();
             return end_commit();
         }
-        log_.push_back(commit_->batch);
+        log_.fold(durable_, goes_back_);
+        log_.add(commit_->batch);
         commit_->written = true;
         due_ = std::max(*due_, stalled_until_) + commit_->sync;
     }
@@ -83,7 +84,7 @@ StoreDisk::Answer StoreDisk::end_commit() {
     if (failure_) {
         broken_ = true;
         if (chance(std::exchange(failure_, std::nullopt).value_or(0), 500)) {
-            log_.pop_back();
+            log_.cut(log_.size() - 1);
         }
         return failure(cfs::StoreErrorKind::kFailed, "input/output error");
     }
@@ -93,7 +94,7 @@ StoreDisk::Answer StoreDisk::end_commit() {
 }
 
 void StoreDisk::cut_power(std::size_t kept) {
-    log_.resize(std::min(log_.size(), durable_ + kept));
+    log_.cut(std::min(log_.size(), durable_ + kept));
     durable_ = log_.size();
 }
 
@@ -109,25 +110,29 @@ void StoreDisk::crash(DiskFate fate, const StoreDisk& other, std::uint64_t h) {
             cut_power(chance(h, 500) ? log_.size() : 0);
             break;
         case DiskFate::kLost:
-            log_.clear();
+            log_.cut(0);
             break;
         case DiskFate::kRestored:
         case DiskFate::kRolledBack:
-            log_.resize(log_.empty() ? 0 : below(h, static_cast<std::uint32_t>(log_.size())));
+            TOTEM_CHECK(goes_back_);
+            log_.cut(log_.empty() ? 0 : below(h, static_cast<std::uint32_t>(log_.size())));
             break;
         case DiskFate::kCloned:
         case DiskFate::kStranger:
-            log_ = StoreLog(other.log_);
+            log_ = DiskLog(other.log_);
             break;
     }
     durable_ = log_.size();
 }
 
 std::vector<std::pair<std::uint64_t, const cfs::Aside*>> StoreDisk::asides() const {
-    auto asides = asides_of(log_);
-    std::erase_if(asides, [this](const auto& aside) {
-        return std::ranges::find(dropped_, aside.first) != dropped_.end();
-    });
+    std::vector<std::pair<std::uint64_t, const cfs::Aside*>> asides;
+    std::uint64_t number = 0;
+    for (const cfs::Aside* aside : log_.asides()) {
+        if (std::ranges::find(dropped_, ++number) == dropped_.end()) {
+            asides.emplace_back(number, aside);
+        }
+    }
     return asides;
 }
 

@@ -14,7 +14,7 @@
 #include "cfs/core/replica/replica.h"
 #include "sim/model/disk_fate.h"
 #include "sim/model/nodes.h"
-#include "sim/node/store_log.h"
+#include "sim/node/disk_log.h"
 
 namespace sim {
 
@@ -45,6 +45,8 @@ class StoreDisk {
     [[nodiscard]] bool busy() const noexcept { return commit_.has_value(); }
     [[nodiscard]] bool broken() const noexcept { return broken_; }
 
+    // Whether it may get the fates kRestored and kRolledBack, for which it keeps every batch.
+    void set_goes_back(bool goes_back) noexcept { goes_back_ = goes_back; }
     void set_full(bool full) noexcept { full_ = full; }
     // It has room and does not fail; what is under way is soon done.
     void heal(Instant now);
@@ -64,7 +66,7 @@ class StoreDisk {
     // The same with a choice: of what was not synced the first `kept` batches are there.
     void cut_power(std::size_t kept);
 
-    [[nodiscard]] const StoreLog& log() const noexcept { return log_; }
+    [[nodiscard]] const DiskLog& log() const noexcept { return log_; }
     // How many batches of the log are on stable storage.
     [[nodiscard]] std::size_t durable() const noexcept { return durable_; }
     // What was put aside and not dropped, oldest first.
@@ -80,12 +82,13 @@ class StoreDisk {
 
     [[nodiscard]] Answer end_commit();
 
-    StoreLog log_;
+    DiskLog log_;
     std::size_t durable_ = 0;
     std::vector<std::uint64_t> dropped_;
     std::optional<Commit> commit_;
     std::optional<Instant> due_;
     Instant stalled_until_{};
+    bool goes_back_ = false;
     bool full_ = false;
     bool broken_ = false;
     bool damaged_ = false;

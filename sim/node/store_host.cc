@@ -10,11 +10,11 @@ namespace sim {
 namespace {
 
 // Later batches may cover up what an adoption has left out, before any restart would load it.
-void check_adoption(Recorder& recorder, const StoreLog& log, const Where& where) {
-    if (!log.back()->adoption) {
+void check_adoption(Recorder& recorder, const DiskLog& log, const Where& where) {
+    if (!log.last().adoption) {
         return;
     }
-    if (const auto state = cfs::load(fold(log).image); !state) {
+    if (const auto state = cfs::load(log.load().image); !state) {
         recorder.report(
             {"file-history", "S19",
              std::string("an adoption has stored no state: ") + to_string(state.error()), where});
@@ -22,15 +22,6 @@ void check_adoption(Recorder& recorder, const StoreLog& log, const Where& where)
 }
 
 }  // namespace
-
-void StoreHost::Held::follow(const cfs::Batch& batch) {
-    promise = batch.promise ? batch.promise->epoch : promise;
-    if (!batch.records.empty()) {
-        place = {batch.records.back().position, batch.records.back().state};
-    } else if (batch.adoption) {
-        place = {};
-    }
-}
 
 cfs::Store::Loaded StoreHost::open(Instant now) {
     const cfs::Store::Loaded stored = disk_.open();
@@ -120,10 +111,7 @@ std::optional<Instant> StoreHost::wake_at() const {
 
 void StoreHost::hold_only_the_disk() {
     reported_early_ = false;
-    held_ = {};
-    for (std::size_t i = 0; i < disk_.durable(); ++i) {
-        held_.follow(*disk_.log()[i]);
-    }
+    held_ = disk_.log().held();  // all of which is durable
 }
 
 bool StoreHost::crash(DiskFate fate, const StoreDisk& other, std::uint64_t h) {

@@ -20,12 +20,7 @@ namespace sim {
 
 class StoreHost {
   public:
-    // A state and its promise.
-    struct Held {
-        FilePlace place;
-        std::uint64_t promise = 0;
-        void follow(const cfs::Batch& batch);
-    };
+    using Held = DiskLog::Held;
 
     // `takes` times each commit.
     StoreHost(const Options& options, Recorder& recorder, std::uint32_t node,

@@ -8,8 +8,17 @@
 
 namespace sim {
 
+namespace {
+
+std::uint64_t key_of(const FilePlace& place) {
+    return place.position.index ^ place.digest.words[0];
+}
+
+}  // namespace
+
 FileLedger::FileLedger(std::uint32_t nodes, const Votes& votes)
-    : nodes_(nodes), votes_(votes), steps_(1), branches_(1), replicas_(nodes) {
+    : nodes_(nodes), votes_(votes), quorums_(1), steps_(1), branches_(1), replicas_(nodes) {
+    steps_.front().quorum = &quorums_.front();
     for (Replica& replica : replicas_) {
         replica.quorum = {votes, all_nodes(nodes), votes.of_all(all_nodes(nodes))};
         replica.promised_by = replica.regular = replica.quorum;
@@ -20,13 +29,9 @@ std::optional<FileLedger::Ref> FileLedger::find(const FilePlace& place) const {
     if (place.position == cfs::Position{}) {
         return kRoot;
     }
-    const auto found = found_.find({place.position.index, place.digest.words[0]});
-    if (found == found_.end()) {
-        return std::nullopt;
-    }
-    for (const Ref ref : found->second) {
-        if (step(ref).place == place) {
-            return ref;
+    for (auto [found, end] = found_.equal_range(key_of(place)); found != end; ++found) {
+        if (step(found->second).place == place) {
+            return found->second;
         }
     }
     return std::nullopt;
@@ -74,14 +79,15 @@ FileLedger::Ref FileLedger::put(const FilePlace& before, const FilePlace& after)
     Step next{.place = after,
               .parent = parent,
               .first = parent == kRoot ? made : step(parent).first,
-              .branch = step(parent).branch};
+              .branch = step(parent).branch,
+              .quorum = &quorums_.front()};
     if (branches_[next.branch].tip != parent) {
         next.branch = static_cast<std::uint32_t>(branches_.size());
         branches_.push_back({parent, parent});
     }
     branches_[next.branch].tip = made;
     steps_.push_back(next);
-    found_[{after.position.index, after.digest.words[0]}].push_back(made);
+    found_.emplace(key_of(after), made);
     fresh_ = true;
     return made;
 }
@@ -144,22 +150,29 @@ void FileLedger::weigh_loss(const FileQuorum& quorum, bool emptied) {
 }
 
 void FileLedger::on(const FileAsked& event) {
-    Wish& wish = wishes_[event.ticket];
-    wish.what = event.what;
+    Wish& wish = wish_at(event.ticket);
+    wish.asked = true;
+    wish.described = event.what != nullptr;
+    wish.lock = wish.described && event.what->lock;
+}
+
+const FileLedger::Wish* FileLedger::wish(std::uint64_t ticket) const {
+    const auto page = wishes_.find(ticket / kPage);
+    const Wish* const found = page == wishes_.end() ? nullptr : &page->second.at(ticket % kPage);
+    return found != nullptr && found->asked ? found : nullptr;
 }
 
 void FileLedger::on(const FileAnswered& event) {
-    const auto found = wishes_.find(event.ticket);
-    if (found == wishes_.end()) {
+    if (wish(event.ticket) == nullptr) {
         return;
     }
-    found->second.refusal = event.refusal;
+    wish_at(event.ticket).refusal = event.refusal;
     if (event.refusal != cfs::Refusal::kNone) {
         return;
     }
     ++acknowledgements_;
     last_acknowledger_ = event.where.node;
-    const auto ref = turn(found->second, event.where.node);
+    const auto ref = turn(event.ticket, event.where.node);
     if (!ref) {
         return;
     }
@@ -212,9 +225,24 @@ FileLedger::Ref FileLedger::acknowledged_by(std::uint64_t epoch) const {
 }
 
 std::optional<FileLedger::Ref> FileLedger::turn(const Wish& wish, std::uint32_t node) const {
-    const auto found = std::ranges::find_if(
-        wish.applied, [&](Ref ref) { return follows(replicas_[node].applied, ref); });
-    return found == wish.applied.end() ? std::nullopt : std::optional(*found);
+    std::optional<Ref> first;
+    for (Ref ref = wish.last_turn; ref != kRoot; ref = step(ref).earlier_turn) {
+        first = follows(replicas_[node].applied, ref) ? ref : first;
+    }
+    return first;
+}
+
+std::vector<FileLedger::Ref> FileLedger::turns(const Wish& wish) const {
+    std::vector<Ref> all;
+    for (Ref ref = wish.last_turn; ref != kRoot; ref = step(ref).earlier_turn) {
+        all.push_back(ref);
+    }
+    return all;
+}
+
+const FileQuorum* FileLedger::shared(const FileQuorum& quorum) {
+    const auto found = std::find(quorums_.rbegin(), quorums_.rend(), quorum);
+    return found != quorums_.rend() ? &*found : &quorums_.emplace_back(quorum);
 }
 
 void FileLedger::on(const FileApplied& event) {
@@ -229,17 +257,18 @@ void FileLedger::on(const FileApplied& event) {
     const FileQuorum& quorum = replicas_.at(event.where.node).quorum;
     made.kind = record.kind;
     made.version = record.outcome.version;
-    made.quorum = quorum;
-    made.quorum.group = voters(quorum);
+    FileQuorum among_voters = quorum;
+    among_voters.group = voters(quorum);
+    made.quorum = shared(among_voters);
     made.overridden = overrides(event.where.node);
     made.founded_by_override =
         made.parent == kRoot ? empty_override_ : crosses_sides(event.where.node, made.parent);
     made.majority = !made.overridden || quorum.majority(quorum.group);
     const std::uint64_t ticket = ticket_of(record.kind, record.time);
-    if (const auto wish = wishes_.find(ticket); wish != wishes_.end()) {
-        const WishRef& what = wish->second.what;
-        made.write = !what || (!what->lock && record.outcome.error == cfs::Errno::kOk);
-        wish->second.applied.push_back(ref);
+    if (wish(ticket) != nullptr) {
+        Wish& asked = wish_at(ticket);
+        made.write = !asked.described || (!asked.lock && record.outcome.error == cfs::Errno::kOk);
+        made.earlier_turn = std::exchange(asked.last_turn, ref);
     }
 }
 
@@ -282,7 +311,7 @@ void FileLedger::note_meeting(NodeMask group) {
             return !related(own, other) && parted_by_override(own, other);
         };
         last.met_other_side |=
-            !last.quorum.majority(group) && std::ranges::any_of(states, is_other_side);
+            !last.quorum->majority(group) && std::ranges::any_of(states, is_other_side);
     }
 }
 

@@ -2,15 +2,19 @@
 // of places; where each replica and each disk is in it; what was asked and acknowledged, and by
 // which votes.
 //
-// No node knows this; only the world does. Checkers ask it.
+// No node knows this; only the world does. Checkers ask it. A disk may return with any earlier
+// state, so it forgets no place and no wish, and keeps each in little room.
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
+#include <unordered_map>
 #include <vector>
 
 #include "sim/model/votes.h"
@@ -29,12 +33,14 @@ class FileLedger {
     struct Step {
         FilePlace place;
         Ref parent = kRoot;
-        Ref first = kRoot;         // of its history
-        std::uint32_t branch = 0;  // steps without a sibling between them share one
+        Ref first = kRoot;                   // of its history
+        std::uint32_t branch = 0;            // steps without a sibling between them share one
+        Ref earlier_turn = kRoot;            // of the same wish
+        std::uint64_t version = 0;           // of the tree
+        const FileQuorum* quorum = nullptr;  // of the replica that applied it first; never null
         std::uint8_t kind = 0;
-        bool write = false;         // a caller's successful operation, and not on a lock
-        std::uint64_t version = 0;  // of the tree
-        bool overridden = false;    // first applied under FileQuorum::overrides()
+        bool write = false;       // a caller's successful operation, and not on a lock
+        bool overridden = false;  // first applied under FileQuorum::overrides()
         // The first of a branch that exists only because of an override, which left no step on it:
         // the override was on an empty replica, or see crosses_sides().
         bool founded_by_override = false;
@@ -42,15 +48,16 @@ class FileLedger {
         // `quorum`.
         bool met_other_side = false;
         bool majority = false;  // first applied in a group that was a majority
-        FileQuorum quorum{};    // of the replica that applied it first
         bool acknowledged = false;
         // When it was acknowledged without an override; absent: never.
         std::optional<Instant> committed{};
     };
     struct Wish {
-        WishRef what;
+        bool asked = false;
+        bool described = false;  // FileAsked has said what it is
+        bool lock = false;
         std::optional<cfs::Refusal> refusal;  // answered so
-        std::vector<Ref> applied;             // where it had its turn: once in every branch
+        Ref last_turn = kRoot;
     };
     struct Replica {
         bool alive = false;
@@ -116,10 +123,10 @@ class FileLedger {
 
     // ---- replicas, wishes, epochs --------------------------------------------------------------
     [[nodiscard]] const Replica& replica(std::uint32_t node) const { return replicas_.at(node); }
-    [[nodiscard]] const Wish* wish(std::uint64_t ticket) const {
-        const auto found = wishes_.find(ticket);
-        return found == wishes_.end() ? nullptr : &found->second;
-    }
+    // Null if nobody has asked for it.
+    [[nodiscard]] const Wish* wish(std::uint64_t ticket) const;
+    // Where it had its turn, which is once in every branch; the last one first.
+    [[nodiscard]] std::vector<Ref> turns(const Wish& wish) const;
     // Where the wish had its turn in the history that the node has; absent: nowhere.
     [[nodiscard]] std::optional<Ref> turn(const Wish& wish, std::uint32_t node) const;
     [[nodiscard]] std::optional<Ref> turn(std::uint64_t ticket, std::uint32_t node) const {
@@ -166,8 +173,14 @@ class FileLedger {
     [[nodiscard]] bool ever_distrusted() const noexcept { return ever_distrusted_; }
 
   private:
+    static constexpr std::size_t kPage = 64;
+
     // The group without its members that have other votes configured: those promise nothing.
     [[nodiscard]] NodeMask voters(const FileQuorum& quorum) const;
+    [[nodiscard]] const FileQuorum* shared(const FileQuorum& quorum);
+    [[nodiscard]] Wish& wish_at(std::uint64_t ticket) {
+        return wishes_[ticket / kPage].at(ticket % kPage);
+    }
     Ref put(const FilePlace& before, const FilePlace& after);
     Ref known(const FilePlace& place);
     void commit(Ref ref, const FileAnswered& event);
@@ -188,23 +201,23 @@ class FileLedger {
     // any node that has the first side's later writes.
     [[nodiscard]] bool crosses_sides(std::uint32_t node, Ref state) const {
         return step(state).met_other_side &&
-               !step(state).quorum.same_votes(replica(node).promised_by);
+               !step(state).quorum->same_votes(replica(node).promised_by);
     }
     void trust_again(Ref settled);
 
     std::uint32_t nodes_;
     Votes votes_;
-    std::vector<Step> steps_;
+    std::deque<FileQuorum> quorums_;  // all different ones of steps; the first stands for none
+    std::deque<Step> steps_;
     struct Branch {
         Ref from = kRoot;  // the last step of another branch before it
         Ref tip = kRoot;
     };
     std::vector<Branch> branches_;
-    // By index, then the digest's first word.
-    std::map<std::pair<std::uint64_t, std::uint64_t>, std::vector<Ref>> found_;
+    std::unordered_multimap<std::uint64_t, Ref> found_;  // by key_of() their places
     std::vector<FilePlace> strange_;
     std::vector<Replica> replicas_;
-    std::map<std::uint64_t, Wish> wishes_;
+    std::map<std::uint64_t, std::array<Wish, kPage>> wishes_;  // callers count their tickets up
     std::map<std::uint64_t, NodeMask> epochs_;  // the disks that ever held each promise
     std::size_t choices_ = 0;
     bool empty_override_ = false;  // an empty replica has promised under an override

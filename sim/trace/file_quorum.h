@@ -20,6 +20,8 @@ struct FileQuorum {
     bool two_node = false;          // either node may write alone
     bool auto_tie_breaker = false;  // the half with the tie-break node also has the ring's quorum
 
+    friend bool operator==(const FileQuorum&, const FileQuorum&) = default;
+
     [[nodiscard]] std::uint32_t of(NodeMask nodes) const { return votes.of_all(nodes & listed); }
     [[nodiscard]] bool lowered() const { return expected < of(listed); }
     [[nodiscard]] bool same_votes(const FileQuorum& other) const {

@@ -4,7 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
+#include <optional>
+#include <tuple>
 #include <vector>
 
 #include "sim/trace/record.h"
@@ -24,11 +27,20 @@ class Ledger {
         std::uint64_t hash = 0;
         NodeMask holders = 0;
     };
+    // An entry in a third of the room: all that it has in common with others is its kind.
+    struct OldEntry {
+        std::uint64_t hash = 0;
+        std::uint32_t size = 0;
+        std::uint32_t kind = 0;
+    };
     struct Ring {
         NodeMask members = 0;    // 0 until somebody installed it
         NodeMask installed = 0;  // who did
         Seq base;                // the number before the first
-        std::vector<Entry> entries;
+        std::deque<OldEntry> old;
+        std::deque<Entry> recent;  // those that follow
+
+        [[nodiscard]] std::size_t size() const noexcept { return old.size() + recent.size(); }
     };
 
     explicit Ledger(Seq first) : first_(first) {}
@@ -39,14 +51,22 @@ class Ledger {
 
     // nullptr when nothing is known of it.
     [[nodiscard]] const Ring* find(const RingId& ring) const;
-    [[nodiscard]] const Entry* find(const RingId& id, Seq seq) const;
+    [[nodiscard]] std::optional<Entry> find(const RingId& id, Seq seq) const;
+    // `index` counts from 0, and is below the ring's size.
+    [[nodiscard]] Entry at(const Ring& ring, std::size_t index) const;
 
   private:
     Ring& ring(const RingId& id);
-    Entry* entry(const RingId& id, Seq seq);
+    template <typename Change>
+    void change_entry(const RingId& id, Seq seq, const Change& change);
+    [[nodiscard]] OldEntry pack(const Entry& entry);
 
     Seq first_;
     std::map<RingId, Ring> rings_;
+    std::vector<Entry> kinds_;
+    std::map<std::tuple<NodeMask, std::uint32_t, std::uint32_t, Guarantee, bool, bool, bool>,
+             std::uint32_t>
+        kind_numbers_;
     // The ring asked for last; nearly always the next one too.
     RingId cached_id_;
     Ring* cached_ = nullptr;

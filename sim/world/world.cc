@@ -59,6 +59,7 @@ World::World(const Options& options, const Schedule& schedule)
             {.at = after(at), .kind = EventKind::kBoot, .node = static_cast<std::uint8_t>(node)});
         next_submit(node);
     }
+    let_disks_go_back(disks_go_back());
     if (runs_config(options_) && nodes_.front()->files() != nullptr) {
         std::ranges::for_each(nodes_, [&](const auto& node) {
             for (const auto& peer : nodes_) {

@@ -104,6 +104,8 @@ class World {
     void check_member(std::uint32_t node, NodeMask expected);
     // ---- with files (world_files.cc)
     [[nodiscard]] const SimNode& stranger();
+    [[nodiscard]] bool disks_go_back() const;
+    void let_disks_go_back(bool go_back);
     void cut_power_of_all();
     void probe_files();
     void check_files(std::uint32_t node, NodeMask members, bool quiet);

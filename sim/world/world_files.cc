@@ -51,6 +51,27 @@ FilesDone World::told_of_files() const {
     return done;
 }
 
+// Faults that are added during the run repeat those of the schedule, or cut the power.
+bool World::disks_go_back() const {
+    const auto goes_back = [](const auto* crash) {
+        return crash != nullptr &&
+               (crash->disk == DiskFate::kRestored || crash->disk == DiskFate::kRolledBack);
+    };
+    return std::ranges::any_of(schedule_, [&](const Fault& fault) {
+        return goes_back(fault.as<fault::ClientCrash>()) ||
+               (options_.files.stores_forget && goes_back(fault.as<fault::Crash>()));
+    });
+}
+
+// It holds for all disks, since one may be copied to another.
+void World::let_disks_go_back(bool go_back) {
+    for (const auto& node : nodes_) {
+        if (node->files() != nullptr) {
+            node->files()->disk().set_goes_back(go_back);
+        }
+    }
+}
+
 // Every node is off at once, in the middle of whatever its disk was doing. The one that answered
 // the last caller may be lost for good, when the others suffice without it.
 void World::cut_power_of_all() {
@@ -76,6 +97,7 @@ const SimNode& World::stranger() {
         const std::uint64_t seed = draw(options_.seed, Purpose::kFiles, options_.nodes);
         former_ = std::make_unique<World>(
             draw_options(seed, 1, kLongEnough, options_.profile, options_.layer), Schedule{});
+        former_->let_disks_go_back(disks_go_back());
         static_cast<void>(former_->run());
     }
     return *former_->nodes_.front();

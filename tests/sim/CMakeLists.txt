@@ -7,7 +7,7 @@ quorate_test(sim_checkers_test
     store_disk_test.cc ../cfs/store/store_contract.cc checkers_test.cc file_checkers_test.cc file_content_test.cc
     file_liveness_test.cc quorum_checker_test.cc token_checkers_test.cc file_sides_test.cc lease_checker_test.cc
     status_checker_test.cc link_checkers_test.cc promise_checkers_test.cc
-    backlog_checkers_test.cc quarantine_checker_test.cc
+    backlog_checkers_test.cc quarantine_checker_test.cc old_violations_test.cc
     DEPENDS quorate_sim cfs_core)
 quorate_test(sim_world_test SEARCH
     world_test.cc
@@ -47,3 +47,8 @@ add_test(NAME sim_answers COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURC
 add_test(NAME sim_options COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/options_test.py -v)
 set_tests_properties(sim_flapping_line sim_quarantine sim_commands sim_twins sim_answers sim_options
     PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
+# A sanitizer keeps freed memory.
+if(NOT QUORATE_SANITIZE)
+    add_test(NAME sim_growth COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/growth_test.py -v)
+    set_tests_properties(sim_growth PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
+endif()

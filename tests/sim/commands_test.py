@@ -409,7 +409,7 @@ class Output(SimulatorTest):
                 ("partition --nodes 3 --split 1/", "a node is missing"),
                 ("partition --nodes 3 --sites 1/2", "node3 is on no site"),
                 ("partition --nodes 3 --split 1 --latency 8", "--latency 8: must be a time in us"),
-                ("partition --nodes 3 --split 1 --for 2h", "at most"),
+                ("partition --nodes 3 --split 1 --for 49h", "at most"),
                 ("partition --nodes 3 --split 1 --token 1ms --token-coefficient 0", "totemd would not start"),
                 ("partition --config missing.conf --all", "missing.conf"),
                 ("partition --config corosync.conf --all --report corosync.conf", "that is an input"),

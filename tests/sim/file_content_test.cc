@@ -103,6 +103,13 @@ class WorkingReplica : public FileTale {
         publish(FileAdopted{at(0), place(0), earlier, 0b111, 1, &batch});
     }
 
+    // So many changes that no model of the present state stays at hand.
+    void grow_old() {
+        for (std::uint32_t count = 0; count < 10'000; ++count) {
+            perform(cfs::SetTime{other_, count});
+        }
+    }
+
     [[nodiscard]] cfs::TreeView snapshot() { return state_.snapshot(); }
     [[nodiscard]] cfs::Inode file() const { return file_; }
     [[nodiscard]] cfs::Inode other() const { return other_; }
@@ -176,6 +183,41 @@ TEST(FileContent, WantsEachDroppedChangeSaved) {
     EXPECT_EQ(verdict(true, true), "");
     EXPECT_EQ(verdict(false, true), "S21");
     EXPECT_EQ(verdict(true, false), "S21");
+}
+
+TEST(FileContent, KnowsWhichFileWasOpenedLongAgo) {
+    WorkingReplica h;
+    const OpenFile descriptor{h.other(), h.place(0), "/file"};
+    const cfs::Append line{h.other(), kBytes};
+    h.perform(cfs::Unlink{cfs::kRootInode, "file"});
+    h.grow_old();
+    EXPECT_EQ(h.property(), "");
+    h.perform(line, line, {descriptor});
+    EXPECT_EQ(h.property(), "S20");
+}
+
+TEST(FileContent, KnowsTheBytesThatAReaderFarBehindMustSee) {
+    for (const bool right : {true, false}) {
+        WorkingReplica h;
+        h.perform(cfs::Write{h.file(), {{1, std::span(kBytes).first(2)}}},
+                  cfs::Write{h.file(), {{1, std::span(kBytes).subspan(right ? 0 : 1, 2)}}});
+        h.perform(cfs::Create{cfs::kRootInode, "file", true});  // refused
+        const FilePlace then = h.place(0);
+        const cfs::TreeView tree = h.snapshot();
+        h.grow_old();
+        EXPECT_EQ(h.property(), "");
+        h.publish(FileRead{History::at(2), 0, then, &tree});
+        EXPECT_EQ(h.property(), right ? "" : "S4");
+    }
+}
+
+TEST(FileContent, WantsAChangeSavedThatWasMadeLongAgo) {
+    WorkingReplica h;
+    const FilePlace fork = h.place(0);
+    h.perform(cfs::Truncate{h.file(), 3});
+    h.grow_old();
+    h.go_back(fork, {});
+    EXPECT_EQ(h.property(), "S21");
 }
 
 struct PlantedInContent {

@@ -6,7 +6,7 @@ import shlex
 import subprocess
 import tempfile
 import unittest
-from typing import Any, Iterable
+from typing import Any, Iterable, NamedTuple
 
 SOURCE = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "build")))
@@ -25,6 +25,22 @@ def conf(names: Iterable[str], totem: str = "", quorum: str = "") -> str:
 def with_device(net: str = "", device: str = "") -> str:
     return conf(["a", "b"], totem="transport: udpu", quorum="device {\nmodel: net\nvotes: 1\n%s\n"
                 "net {\nhost: 10.0.0.9\n%s\n}\n}" % (device, net))
+
+
+class Cost(NamedTuple):
+    seconds: float  # of processor time
+    megabytes: float  # resident, at most
+
+
+def cost(command: str, program: str = PROGRAM) -> Cost:
+    """Of one run, which must pass."""
+    with subprocess.Popen([program, *shlex.split(command), "--jobs", "1"], stdout=subprocess.PIPE, text=True) as child:
+        output = child.stdout.read() if child.stdout else ""
+        _, status, usage = os.wait4(child.pid, 0)
+        child.returncode = os.waitstatus_to_exitcode(status)
+    if child.returncode != 0:
+        raise RuntimeError("totem-sim %s ended with status %d:\n%s" % (command, child.returncode, output))
+    return Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss * 1024 / 1e6)
 
 
 class SimulatorTest(unittest.TestCase):

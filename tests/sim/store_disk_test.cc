@@ -166,8 +166,39 @@ TEST(StoreDisk, HealsWhatIsUnderWay) {
     EXPECT_TRUE(std::holds_alternative<cfs::Stored>(disk.settle(Instant{milliseconds{6}}).value()));
 }
 
+TEST(StoreDisk, KeepsOldBatchesOnlyIfItMayGoBack) {
+    for (const bool goes_back : {false, true}) {
+        StoreDisk disk;
+        disk.set_goes_back(goes_back);
+        const auto first = std::make_shared<const cfs::Batch>(promise(1));
+        disk.commit(Instant{}, first, {});
+        ASSERT_TRUE(disk.settle(Instant{}));
+        static_cast<void>(committed(disk, 2));
+        EXPECT_EQ(first.use_count(), goes_back ? 2 : 1);
+    }
+}
+
+TEST(StoreDisk, GoesBackToAnyOfItsStates) {
+    constexpr std::uint32_t kCommits = 100;
+    StoreDisk disk;
+    disk.set_goes_back(true);
+    for (std::uint64_t epoch = 1; epoch <= kCommits; ++epoch) {
+        static_cast<void>(committed(disk, epoch));
+    }
+    for (std::uint64_t h = 1; h <= 20; ++h) {
+        StoreDisk back = disk;
+        back.crash(DiskFate::kRestored, disk, mix(h));
+        const std::uint32_t left = below(mix(h), kCommits);
+        EXPECT_EQ(back.open().promise.epoch, left);
+        static_cast<void>(committed(back, left + 1));
+        back.crash(DiskFate::kRolledBack, disk, mix(~h));
+        EXPECT_EQ(back.open().promise.epoch, below(mix(~h), left + 1));
+    }
+}
+
 TEST(StoreDisk, CanBeLostRolledBackAndCloned) {
     StoreDisk disk;
+    disk.set_goes_back(true);
     for (std::uint64_t epoch = 1; epoch <= 4; ++epoch) {
         static_cast<void>(committed(disk, epoch));
     }
