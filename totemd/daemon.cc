@@ -262,10 +262,10 @@ void Daemon::on_trace(const Trace& trace) {
     } else if (trace.kind == TraceKind::kPaused) {
         const Duration late{static_cast<Duration::rep>(trace.a)};
         const auto end = std::chrono::system_clock::now();
-        const auto deadline = end - late;
-        statistics_.on_pause(end, late);
+        const auto [least, most] = driver_.take_pause(late);
+        statistics_.on_pause(end, least);
         const std::string text = pause_report_.on_pause(
-            {now(), late, Duration{static_cast<Duration::rep>(trace.b)}, deadline});
+            {now(), least, most, Duration{static_cast<Duration::rep>(trace.b)}, end - least});
         if (!text.empty()) {
             say(Severity::kWarning, "MAIN", text);
         }

@@ -79,7 +79,7 @@ Driver::Driver(const Parts& parts, NodeId self) : parts_(parts), self_(self), ti
 Driver::~Driver() { parts_.ready.remove(parts_.server.wake_fd()); }
 
 void Driver::input(const group::StackInput& input) {
-    parts_.stack.step(now(), input, effects_);
+    parts_.stack.step(begin_step(), input, effects_);
     dirty_ = true;
 }
 
@@ -253,7 +253,7 @@ bool Driver::is_ours(const FrameRef& frame) const {
 }
 
 void Driver::step_frames(std::span<Received> frames) {
-    const Instant at = now();
+    const Instant at = begin_step();
     for (Received& received : frames) {
         parts_.stack.step(at, Input(std::move(received)), effects_);
         dirty_ = true;

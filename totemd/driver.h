@@ -29,6 +29,7 @@
 #include "totem/ipc/server.h"
 #include "totem/net/frame_transport.h"
 #include "totemd/anticipation.h"
+#include "totemd/step_gaps.h"
 
 namespace totem::daemon {
 
@@ -102,8 +103,16 @@ class Driver final : private net::LinkListener, private net::Readable {
     void perform();
     // What the clients did until now, after the server has stopped.
     void take_last_requests();
+    // How long the process has stood still, if the ring has just found a timer `late`.
+    [[nodiscard]] StepGaps::Gap take_pause(Duration late) { return gaps_.take(late); }
 
   private:
+    // Returns the time for the step.
+    Instant begin_step() {
+        const Instant at = now();
+        gaps_.on_step(at, deadline_);
+        return at;
+    }
     void take_last_requests(ipc::Lane lane);
     void on_readable() override;  // the server's bell
 
@@ -189,6 +198,7 @@ class Driver final : private net::LinkListener, private net::Readable {
     Instant busy_until_{};  // until then the loop waits in the ready set, not in the io_context
     Duration busy_wait_ = kBusyWaitMin;
     Anticipation anticipation_;
+    StepGaps gaps_;
     std::optional<KeptToken> kept_;
     std::optional<Instant> armed_;   // when the timer fires; in a rest, never after deadline_
     std::uint64_t tokens_seen_ = 0;  // NodeStats::orf_token_rx when messages were last seen to move

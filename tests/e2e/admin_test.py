@@ -224,12 +224,18 @@ class Telling(Admin):
     @harness.long_only
     def test_a_daemon_that_stood_still(self):
         cluster = self.ring(2, token=2000)
+        before = time.monotonic()
         cluster.signal(2, signal.SIGSTOP)
         time.sleep(1.8)  # the fault itself
         cluster.signal(2, signal.SIGCONT)
-        wait_for("the line about it", lambda: re.search(
-            r"warning \[MAIN  \] totemd main process was not scheduled for \d{4} ms \(threshold is "
+        at_most = 1000 * (time.monotonic() - before)
+        line = wait_for("the line about it", lambda: re.search(
+            r"warning \[MAIN  \] totemd main process was not scheduled for (\d{4}) to (\d{4}) ms \(threshold is "
             r"1000 ms, the deadline was \d\d:\d\d:\d\d\.\d{3}\);", cluster.log(2)), 5)
+        least, most = int(line[1]), int(line[2])
+        self.assertLess(least, at_most + 100)  # it may wait for a processor after the signal
+        self.assertGreaterEqual(most, 1800)
+        self.assertLessEqual(most - least, 110)  # the heartbeats' interval
         self.assertNotIn("was not scheduled", cluster.log(1))
 
     def test_the_mtu_that_tools_show(self):

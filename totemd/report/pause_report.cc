@@ -19,9 +19,10 @@ std::string PauseReport::on_pause(const Pause& pause) {
     longest_ = pause.late;
     const unsigned untold = std::exchange(untold_, 0);
     return fmt::format(
-        "totemd main process was not scheduled for {} ms (threshold is {} ms, the deadline "
+        "totemd main process was not scheduled for {} to {} ms (threshold is {} ms, the deadline "
         "was {}); the token may be lost. Consider token timeout increase.{}",
         std::chrono::floor<Milliseconds>(pause.late).count(),
+        std::chrono::ceil<Milliseconds>(pause.most).count(),
         std::chrono::floor<Milliseconds>(pause.allowed).count(),
         process::time_of_day(pause.deadline),
         untold == 0 ? "" : fmt::format(" Shorter pauses since the last report: {}.", untold));

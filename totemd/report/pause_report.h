@@ -19,6 +19,7 @@ class PauseReport {
     struct Pause {
         Instant at{};        // when it ended
         Duration late{};     // how long after its deadline the daemon ran again
+        Duration most{};     // how long after its last step; the pause lies between the two
         Duration allowed{};  // from which lateness on that is a pause
         std::chrono::system_clock::time_point deadline;
     };
