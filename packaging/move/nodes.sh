@@ -26,7 +26,7 @@ find_nodes() {
     [[ -e $conf ]] || return 0
     own=$(cmap nodelist.local_node_pos)
     while read -r name at more; do
-        if [[ $own == "$position" || (! $own && " $host 127.0.0.1 $(hostname -I) " == *" "@("${name%%.*}"|"$at")" "*) ]]; then
+        if [[ $own == "$position" || (! $own && " $host 127.0.0.1 $(own_addresses) " == *" "@("${name%%.*}"|"$at")" "*) ]]; then
             nodes[0]=$name found=yes
         else
             address[$name]=$at ring_addresses[$name]="$at $more"
@@ -78,7 +78,7 @@ is_that_node() { # is_that_node NODE
     local listed
     read -ra listed <<<"${ring_addresses[$1]}"
     [[ " ${listed[*]} " == *" ${address[$1]} "* ]] ||
-        grep -qxFf <(resolve "${listed[@]}") <(run_on "$1" 'hostname -I' </dev/null | tr ' ' '\n')
+        grep -qxFf <(resolve "${listed[@]}") <(on "$1" own_addresses | tr ' ' '\n')
 }
 
 # If it fails, `login_errors` has each attempt, and `denied_at` a target at which ssh has answered.

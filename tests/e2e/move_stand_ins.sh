@@ -7,6 +7,7 @@
 read -r lab_node </etc/hostname
 lab_own=/lab/$lab_node
 hostname() { echo "10.0.0.${lab_node#node}"; }
+ip() { :; } # no address on lo
 [[ ! ${BASH_EXECUTION_STRING-} ]] || return 0 # a mere command line needs no more, and is quicker so
 
 # For `on` and `step`. bash would read its pipe byte by byte, which takes long. /lab/ran lists the functions that have run.

@@ -6,6 +6,14 @@
 bounded() { timeout --signal=KILL 10 "$@"; } 2>/dev/null
 cmap() { bounded corosync-cmapctl -g "$1" | sed -n 's/^[^=]* (.*) = //p'; }
 
+# As `hostname -I`, which leaves out those on lo, where a routed mesh has them.
+own_addresses() {
+    {
+        hostname -I
+        ip -o address show dev lo 2>/dev/null | awk '{ sub(/\/.*/, "", $4) } $4 !~ /^(127\.|::1$)/ { print $4 }'
+    } | xargs
+}
+
 within() { # within SECONDS COMMAND...: repeats the command until it succeeds
     local deadline=$((SECONDS + $1))
     until "${@:2}"; do
