@@ -6,6 +6,7 @@
 in_unit() { # in_unit SECONDS OPTION... COMMAND...
     local properties=(
         Type=exec "RuntimeMaxSec=$1" KillMode=mixed TimeoutStopSec=5 OOMPolicy=continue SyslogIdentifier=quorate-trial
+        After=network.target
         DynamicUser=yes CapabilityBoundingSet= PrivateTmp=yes PrivateIPC=yes ProtectProc=invisible
         RuntimeDirectory=quorate-trial RootDirectory=/run/quorate-trial MountAPIVFS=yes 'BindReadOnlyPaths=/usr /bin /lib -/lib64'
         PrivateDevices=yes BindPaths=/dev/fuse 'DeviceAllow=/dev/fuse rw' 'TemporaryFileSystem=/dev/shm:size=64M,mode=1777'
@@ -46,13 +47,13 @@ refusal() { # refusal SYSTEM PORT ADDRESS...
     unit_is_gone || { echo "a trial runs there already. Stop it first." && return 1; }
     [[ -c /dev/fuse ]] || { echo "it has no /dev/fuse." && return 1; }
     for at in "${@:3}"; do
-        [[ $at == *%* || " $(hostname -I) " == *" $at "* ]] || { echo "it does not have the address $at." && return 1; }
+        [[ $at == *%* || " $(own_addresses) " == *" $at "* ]] || { echo "it does not have the address $at." && return 1; }
     done
     for used in 5405 $(sed -nE 's/^\s*mcastport\s*:\s*0*([0-9]+).*/\1/p' /etc/corosync/corosync.conf 2>/dev/null); do
         (($2 > used + 8 || $2 < used - 8)) ||
             { echo "port $2 is too near to corosync's port $used. Choose another with --port." && return 1; }
     done
-    for ((used = $2 - 1; used < $2 + 8; used++)); do
+    for ((used = $2 - 1; used <= $2 + 8; used++)); do
         ! grep -qsE "^ *[0-9]+: \w+:$(printf %04X $used) " /proc/net/udp{,6} ||
             { echo "UDP port $used is in use. Choose another with --port." && return 1; }
     done
@@ -107,7 +108,8 @@ remove_unit() { # remove_unit [RUN]: that trial, or any
     within 30 unit_is_gone
 }
 
-# Prints the supervisor's lines of the last trial, what corosync has logged since its start, and then "complete".
+# Prints the supervisor's lines of the last trial, when shutdowns have begun and what corosync has logged since its start,
+# and then "complete". The supervisor cannot tell a shutdown from any other stop of its unit.
 journal_lines() {
     local own
     ! runs quorate-trial || echo "$(date +%s) running"
@@ -115,6 +117,8 @@ journal_lines() {
         awk '$4 ~ /^@[0-9]+$/ { if ($5 == "BEGIN") count = 0; $2 = $3 = ""; lines[count++] = $0 }
             END { for (i = 0; i < count; i++) print lines[i] }') && [[ $own ]] || return
     echo "$own"
+    timeout 120 journalctl -q -o short-unix --since "@${own%%.*}" _PID=1 UNIT=multi-user.target JOB_TYPE=stop |
+        awk '{ print $1, "shutdown" }' || return
     timeout 120 journalctl -q -o short-unix --since "@${own%%.*}" _SYSTEMD_UNIT=corosync.service |
         awk '/Token has not been received/ { print $1, "corosync late" }
             /within the non-primary component/ { print $1, "corosync inquorate" }

@@ -41,7 +41,7 @@ add_node() { # add_node NAME ID ADDRESS...
     done
     nodes+=("$1")
     node_id[$1]=$2 ring_addresses[$1]=${*:3}
-    own=$(hostname -I | tr -s ' ' '\n')
+    own=$(own_addresses | tr ' ' '\n')
     [[ $1 == "$(uname -n)" || $1 == "$(uname -n | cut -d. -f1)" ]] || grep -qxFf <(resolve "$3") <<<"$own" || address[$1]=$3
 }
 
@@ -95,13 +95,15 @@ take_options() { # take_options SECTION NAME...
     done
 }
 
+has_fencing_clients() { runs pacemaker sbd dlm; }
+
 # Only the options that are named here are taken over. With the live cluster's key, name or ports, totemd could take
 # the place of a corosync that is stopped.
 configuration() {
     local node link index words votes=1
     printf 'totem {\nversion: 2\ncluster_name: trial%s\nconfig_version: 1\nsecauth: on\n' "$(od -An -N4 -tx4 /dev/urandom | xargs)"
     echo "transport: $(transport)"
-    ! runs pacemaker sbd dlm || echo 'fast_exclusion: no' # as totemd decides when it finds these clients
+    ! has_fencing_clients || echo 'fast_exclusion: no' # as totemd decides when it finds them
     take_options totem token token_coefficient token_retransmits_before_loss_const consensus fast_exclusion link_mode \
         netmtu knet_mtu ip_dscp
     for link in "${link_numbers[@]}"; do

@@ -28,14 +28,23 @@ check_nodes() {
     done
 }
 
-needed_libraries() { unpacked "$work/fetched" ldd "$usr"/sbin/{totemd,cfsd} 2>&1; }
+libraries_of() { unpacked "$work/fetched" ldd "$@" 2>&1; }
+needed_libraries() { libraries_of "$usr"/sbin/{totemd,cfsd}; }
 trial_totemd() { unpacked "$work/fetched" "$usr/sbin/totemd" "$@"; }
+
+# Prints why it fails.
+fetch_libraries() { # fetch_libraries PROGRAM...
+    local control
+    control=$(<"$usr/share/quorate/control")
+    mkdir -p "$work/fetched"
+    [[ $(libraries_of "$@") != *'not found'* ]] || unpack_needs quorate.deb "$work/fetched"
+}
 
 # A stock node lacks some of the daemons' libraries. Those that any node lacks go to all.
 pack_libraries() {
     local said name path remedy='Run apt update, and check that the package is the one for this Debian (+deb12 or +deb13).'
-    mkdir -p "$work"/{fetched,pack/lib}
-    [[ $(needed_libraries) != *'not found'* ]] || said=$(unpack_needs quorate.deb "$work/fetched") ||
+    mkdir -p "$work/pack/lib"
+    said=$(fetch_libraries "$usr"/sbin/{totemd,cfsd}) ||
         die "the package's libraries cannot be fetched: ${said%.}. $remedy"
     said=$(needed_libraries | grep 'not found') && die "the package's programs cannot run here: ${said%%$'\n'*}. $remedy"
     while read -r name _ path _; do
@@ -53,7 +62,10 @@ forecast() {
 }
 
 pack() {
-    local said all=${node_id[*]}
+    local said node all=''
+    for node in "${nodes[@]}"; do # in this order, since the first may have a second vote
+        all+=${all:+,}${node_id[$node]}
+    done
     ((${#nodes[@]} % 2)) || [[ ${#nodes[@]} != 2 && ! ${live[quorum.device.model]-} ]] || second_vote=yes
     control=$(<"$usr/share/quorate/control")
     pack_libraries
@@ -63,13 +75,15 @@ pack() {
     said=$(trial_totemd -t --root "$work/pack" --node "${node_id[${nodes[0]}]}" 2>&1) ||
         die "totemd refuses what the trial takes from $conf: $(grep -m 1 error <<<"$said" | sed -E 's/.*(\] |conf:[0-9]+: )//')"
     {
-        echo "BEGIN $(sed -n 's/^Version: //p' <<<"$control") ${all// /,} ${#link_numbers[@]} $(transport) $second_vote"
+        echo "BEGIN $(sed -n 's/^Version: //p' <<<"$control") $all ${#link_numbers[@]} $(transport) $second_vote"
+        echo "SETUP $port $(probe_port) ${live[totem.token]:-3000}"
         forecast
     } >"$work/pack/plan"
     tar -chf "$work/pack.tar" -C "$work/pack" etc lib run var plan -C "$usr/sbin" totemd cfsd \
-        -C "$usr/share/quorate/trial" supervisor.pl writer.pl || die "the trial's files could not be packed"
+        -C "$usr/share/quorate/trial" supervisor.pl writer.pl prober.pl || die "the trial's files could not be packed"
 }
 
+probe_port() { echo $((port + link_numbers[-1] + 1)); }
 ports() { echo "UDP port $((port + link_numbers[0]))$( ((${#link_numbers[@]} == 1)) || echo "-$((port + link_numbers[-1]))")"; }
 
 describe_trial() {
@@ -78,6 +92,7 @@ describe_trial() {
     for node in "${nodes[@]}"; do
         echo "  node ${node_id[$node]} is $node (${links[$node]// /, })"
     done
+    echo "It measures the links on UDP port $(probe_port)."
     echo "It installs nothing, and its drill kills and freezes only its own daemons. But it shares your links, disks and kernel."
     echo "On three nodes, each sends about 220 kbit/s, writes 2 GB a day, and uses 70 MB of memory and 2 % of a core."
     if ((watch_seconds)); then

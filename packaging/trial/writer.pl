@@ -66,6 +66,6 @@ while (1) {
         pause($watching ? 1 : 0.2);
         $last = now();
     }
-    printf "round %s %.1f\n", $last, now() - $first;
+    printf "round %s %.2f\n", $last, now() - $first;
     pause($watching ? 5 : 0.2);
 }

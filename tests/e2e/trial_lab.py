@@ -27,6 +27,28 @@ ps -eo args | grep -E 'quorate|totemd|cfsd|\.pl |^ssh|^tail ' | grep -v grep
 systemctl list-units --all --plain --no-legend 'quorate*'
 ss -Hlun 'sport > 15000 and sport < 16000'
 """
+# In the switch: passes the UDP of network 1 on 20 ms late, and loses 2 % of it. Not every kernel has netem. It loses
+# every 50th packet of each path and port, since random loss would take minutes to come near its mean.
+BAD_LINK = """
+import collections, contextlib, os, select, socket, time
+with contextlib.suppress(PermissionError):
+    os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+ports = {node: socket.socket(socket.AF_PACKET, socket.SOCK_RAW) for node in (1, 2, 3)}
+for node, raw in ports.items():
+    raw.bind(('net1port%d' % node, 3))
+queue, seen = collections.deque(), collections.Counter()
+print('ready', flush=True)
+while True:
+    for raw in select.select(ports.values(), [], [], max(0, queue[0][0] - time.monotonic()) if queue else None)[0]:
+        frame, where = raw.recvfrom(2000)
+        if where[2] != socket.PACKET_OUTGOING and frame[12:14] == b'\\x08\\x00' and frame[23] == 17:
+            seen[frame[26:38]] += 1
+            if seen[frame[26:38]] % 50 and frame[33] in ports:
+                queue.append((time.monotonic() + 0.020, frame[:40] + bytes(2) + frame[42:]))  # without the checksum
+    while queue and queue[0][0] <= time.monotonic():
+        frame = queue.popleft()[1]
+        ports[frame[33]].send(frame)
+"""
 
 
 class TrialTest(move_cluster.MoveTest):
@@ -73,6 +95,10 @@ class TrialTest(move_cluster.MoveTest):
 
     def trial_journal(self, node):
         return self.lab.succeed(node, "journalctl", "-q", "-o", "cat", "-t", "quorate-trial")
+
+    def drop_ports(self, node, ports):
+        self.lab.shell(node, "nft 'add table inet t; add chain inet t in { type filter hook input priority 0; };"
+                             "add rule inet t in udp dport %s drop'" % ports)
 
     def wait_report(self, pattern, names="", seconds=120):
         """Returns the exit status of the first report that matches."""

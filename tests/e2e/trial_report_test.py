@@ -2,6 +2,7 @@
 """What quorate-trial and quorate-move check make of journals, and what the trial makes of arguments and options."""
 
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -14,13 +15,26 @@ START = 1800000000  # 2027-01-15 08:00 UTC
 
 def node_lines(node, run=7):
     """Of a trial that has passed, and has watched for a day."""
-    said = ["BEGIN 1.0 1,2,3 2 knet no", "HOST %d 6.14 none zfs igc logs" % node, "WHOLE start"]
+    said = ["BEGIN 1.0 1,2,3 2 knet no", "SETUP 15405 15407 3000", "HOST %d 6.14 none zfs igc logs" % node,
+            "WHOLE start"]
     for step in "killed", "frozen":
         said += ["STEP %s 3" % step, *["RESULT %s 3.%d" % (step, node)] * (node != 3), "WHOLE " + step]
     said += ["STEP alone 1", *["RESULT alone 0"] * (node == 1), "WHOLE alone", "WATCH 86400"]
     lines = ["%d @%d %s" % (START + k, run, text) for k, text in enumerate(said)]
-    return "\n".join([*lines, "%d @%d SUM 1000 0" % (START + 86400, run), "%d @%d END expired" % (START + 86400, run),
-                      "0 complete\n"])
+    other = node % 3 + 1
+    links = "0:9000:0:0.00:%d:0.21:0.%d:%d 1:9000:180:%d.00:%d:20:3%d.0:%d" % (
+        other, node + 2, other, node + 2, other, node, other)
+    return "\n".join([*lines, "%d @%d SUM 1000 0 0.%d 0.02 - %s" % (START + 86400, run, node, links),
+                      "%d @%d END expired" % (START + 86400, run), "0 complete\n"])
+
+
+# In place of totem-sim. It notes its arguments, and prints the fields of `plan --json` that the report reads.
+SIMULATOR = r"""#!/bin/sh
+echo "$*" >>asked
+case "$*" in *--token*) failover=$FAILOVER ;; *) failover=3.2 ;; esac
+printf '{\n"set": {\n"token": %s,\n"token_coefficient": 1850\n},\n"present": {\n"steady": {},\n"failover_s": %s,
+"fits_watchdog": %s\n},\n"recommended": {\n"failover_s": 1.0,\n"fits_watchdog": true\n}\n}' $TOKEN $failover $FITS
+"""
 
 
 def event(text, seconds=65000):
@@ -30,36 +44,142 @@ def event(text, seconds=65000):
 class Report(unittest.TestCase):
     def setUp(self):
         self.journals = {node: node_lines(node) for node in (1, 2, 3)}
+        self.environment = {"TOKEN": "6400", "FAILOVER": "6.76", "FITS": "true"}
 
     def report(self, status):
         with tempfile.TemporaryDirectory() as directory:
             for node, text in self.journals.items():
                 pathlib.Path(directory, str(node)).write_text(text)
+            simulator, asked = pathlib.Path(directory, "totem-sim"), pathlib.Path(directory, "asked")
+            simulator.write_text(SIMULATOR)
+            simulator.chmod(0o755)
+            asked.touch()
             done = subprocess.run(["perl", move_scripts.PACKAGING / "trial/report.pl", *map(str, self.journals)],
-                                  cwd=directory, env={"TZ": "UTC"}, text=True, capture_output=True)
+                                  cwd=directory, text=True, capture_output=True,
+                                  env={"TZ": "UTC", "PATH": directory + ":/usr/bin:/bin", **self.environment})
+            self.asked = asked.read_text().splitlines()
         self.assertEqual((done.returncode, done.stderr), (status, ""), done.stdout)
         return done.stdout
 
     def add(self, node, *lines):
         self.journals[node] = self.journals[node].replace("WATCH 86400\n", "WATCH 86400\n" + "".join(lines))
 
-    def test_a_pause_that_only_the_trial_minds(self):
+    def leave(self, node, seconds, shutdown=0):
+        """`shutdown`: so many seconds later, systemd logs one."""
+        self.journals[node] = self.journals[node].replace(str(START + 86400), str(START + seconds)).replace(
+            "expired", "interrupted") + (event("shutdown", seconds + shutdown) if shutdown is not None else "")
+
+    def drop_node_2(self, *why):
         self.add(1, event("corosync late"), event("@7 EVENT dropped 2"))
-        self.add(2, event("@7 EVENT paused"), event("@7 EVENT inquorate"), event("@7 EVENT dropped 1 3"))
+        woke = 65000 + sum(int(float(each)) for each in re.findall(r"paused (\S+)", " ".join(why)))
+        self.add(2, *(event("@7 EVENT " + each, woke) for each in (*why, "inquorate", "dropped 1 3")))
+
+    def test_a_pause_that_only_the_trial_minds(self):
+        self.drop_node_2("paused 5.04 2")
         self.assertEqual(self.report(0), """Quorate 1.0, 3 nodes, 2 links on knet, 24 hours
 Linux 6.14, no hypervisor, zfs, network driver igc
 Acknowledged writes: 3,000. Lost: 0. Crashes: 0.
 Node 3 killed: the others waited 3.2 s
 Node 3 frozen: the others waited 3.2 s
 Node 1 alone:  it did not write
+Link 0: round trip 0.21 ms, at worst 0.5 ms (nodes 1, 3); loss 0 %, at worst 0 %
+Link 1: round trip 20 ms, at worst 33 ms (nodes 1, 3); loss 2 %, at worst 5 % (nodes 1, 3)
+Node 1: longest pause 0.1 s, longest wait for a write under 0.1 s
+Node 2: longest pause 5.0 s, longest wait for a write under 0.1 s
+Node 3: longest pause 0.3 s, longest wait for a write under 0.1 s
 
               corosync      trial
 day 2 02:03   late token    dropped node 2, which had paused
 
-The trial lost a node or its quorum 1 time when corosync did not. Raise token before you move. \
-The trial ran at normal priority.
+The trial lost a node or its quorum 1 time when corosync did not. Raise token to 6400 before you move, to outlast \
+5.1 s. A dead node then stops writes for about 6.8 s. The trial ran at normal priority.
 Passed: no write was lost, no daemon crashed, and the drill went as it should.
 """)
+        question = "plan --json --jobs 1 --files-follow-quorum yes --pause 5.1s --nodes 3 --round-trip 20000us"
+        self.assertEqual(self.asked, [question, question + " --token 6400ms"])
+
+    def test_the_advice_is_for_the_real_configuration(self):
+        self.drop_node_2("paused 5 2")
+        self.environment["PLAN_OPTIONS"] = "--config corosync.conf"
+        self.report(0)
+        self.assertIn("--pause 5s --config corosync.conf --round-trip", self.asked[0])
+
+    def test_a_pause_that_only_the_other_nodes_have_measured(self):
+        self.drop_node_2()
+        self.add(1, event("@7 EVENT paused 5.0 2"))
+        self.assertRegex(self.report(0), r"(?s)Node 1: longest pause 0\.1.*Node 2: longest pause 5\.0.*"
+                                         r"node 2, which had paused.*Raise token to 6400")
+
+    def test_no_token_is_advised_that_cannot_help(self):
+        for why, environment, said in (
+                ((), {}, "No pause explains that, so leave token alone and check the links.\n"),
+                (("paused 2.1 2",), {"TOKEN": "2700"}, "No pause explains that"),
+                (("down 1:1 1:3", "silent 6 1"), {}, "check the links. Link 1 was down then.\n"),
+                (("paused 50 2",), {"FITS": "false", "FAILOVER": "66"}, "for 66.0 s, which is too long for HA")):
+            with self.subTest(said):
+                self.setUp()
+                self.environment.update(environment)
+                self.drop_node_2(*why)
+                report = self.report(0)
+                self.assertIn(said, report)
+                self.assertNotIn("Raise token", report)
+                self.assertEqual(report.count("The trial lost"), 1)
+
+    def test_an_outage_counts_as_a_pause_only_if_corosync_has_ridden_it_out(self):
+        self.drop_node_2("silent 4.2 1")
+        self.assertIn("Raise token to 6400 before you move, to outlast 4.2 s", self.report(0))
+        self.journals = {node: text.replace("igc logs", "igc none") for node, text in self.journals.items()}
+        self.assertNotIn("Raise token", self.report(0))
+
+    def test_it_says_so_if_the_simulator_does_not_answer(self):
+        self.drop_node_2("paused 5 2")
+        self.environment["TOKEN"] = "none"
+        self.assertIn("totem-sim did not answer here; 'totem-sim plan --pause 5s' names the value", self.report(0))
+
+    def test_a_trial_that_the_last_release_has_begun(self):
+        self.journals = {node: re.sub(r".* SETUP .*\n|(?<=SUM 1000 0).*", "", text)
+                         for node, text in self.journals.items()}
+        self.drop_node_2("paused")
+        self.assertRegex(self.report(0), r"(?s)did not write\n\n.*had paused.*Raise token before you move")
+
+    def test_a_link_that_is_down_and_probes_that_are_blocked(self):
+        for node, down in (1, "1:3"), (2, "1:3"), (3, "1:1,1:2"):
+            self.journals[node] = self.journals[node].replace(" - ", " %s " % down)
+        self.journals[2] = self.journals[2].replace(":9000:180:", ":0:0:").replace(":9000:", ":0:")
+        report = self.report(0)
+        self.assertIn("Link 1 is down between nodes 1 and 3, 2 and 3. Check that network, and that no firewall drops "
+                      "UDP port 15406.\n", report)
+        self.assertIn("No probe has reached node 2. To measure the links, admit UDP port 15407.\n", report)
+
+    def test_an_orderly_reboot_ends_only_that_nodes_part(self):
+        self.leave(3, 65000)
+        self.assertRegex(self.report(0), r"02:03 +- +node 3 left\n\nNode 3 was rebooted or shut down on day 2 02:03, "
+                                         r"which ended its part\.\nPassed")
+
+    def test_any_other_way_to_leave_fails(self):
+        for shutdown, end in (None, "END"), (3600, "END"), (0, "MUTED"):
+            self.setUp()
+            self.leave(3, 65000, shutdown)
+            self.journals[3] = self.journals[3].replace("END", end)
+            self.assertIn("Failed: Node 3 left the trial early, without an orderly reboot", self.report(1))
+
+    def test_after_a_reboot_the_others_must_write_if_they_can_have_quorum(self):
+        self.leave(3, 65000)
+        self.add(1, event("@7 EVENT stalled", 65058))
+        self.assertRegex(self.report(1), r"(?s)Node 1: [^\n]* over 60 s.*Failed: Node 1 could not write for 60 s")
+
+    def test_the_node_with_the_second_vote_takes_the_quorum_along(self):
+        for ids, status in ("2,1", 0), ("1,2", 1):
+            self.journals = {node: node_lines(node).replace("1,2,3 2 knet no", ids + " 2 knet yes") for node in (1, 2)}
+            self.leave(2, 65000)
+            self.add(1, event("@7 EVENT stalled", 65058))
+            self.assertEqual("too few nodes were left" in self.report(status), status == 0)
+
+    def test_a_reboot_during_the_drill(self):
+        self.journals[3] = re.sub(r".*(WHOLE alone|WATCH).*\n", "", self.journals[3])
+        self.leave(3, 20)
+        self.assertRegex(self.report(1), r"day 1 08:00, which ended its part and the drill\. Start the trial again\.\n"
+                                         r"Failed: The drill did not pass\.\n\Z")
 
     def test_no_advice_if_corosync_dropped_the_node_too(self):
         self.add(1, event("corosync dropped 2"), event("@7 EVENT dropped 2"))
@@ -73,13 +193,13 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
 
     def test_reboots_that_take_the_trials_quorum_are_not_blamed_on_its_timers(self):
         for node, seconds in (3, 60000), (2, 65000):
-            self.journals[node] = self.journals[node].replace(str(START + 86400), str(START + seconds)).replace(
-                "expired", "interrupted")
+            self.leave(node, seconds)
         self.add(1, event("@7 EVENT dropped 3", 60003), event("@7 EVENT inquorate", 65003),
                  event("@7 EVENT dropped 2", 65008), event("@7 EVENT stalled", 65058))
-        report = self.report(1)
+        report = self.report(0)
         self.assertRegex(report, r"node 3 left\n.*node 2 left; no quorum on node 1")
-        self.assertNotRegex(report, "Raise token|HA resets")
+        self.assertIn("From day 2 02:03 on, too few nodes were left for quorum", report)
+        self.assertNotRegex(report, "token|HA resets|over 60 s")
 
     def test_an_id_that_stands_for_an_address_is_not_shown(self):
         self.add(1, event("corosync dropped 174260226"))

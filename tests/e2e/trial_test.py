@@ -10,9 +10,10 @@ import unittest
 
 import harness
 import machines
+import timeline
 from harness import wait_for
 from move_cluster import KEY
-from trial_lab import START, TRIAL, TrialTest
+from trial_lab import BAD_LINK, START, TRIAL, TrialTest
 
 DRILL = (r"Node 3 killed: the others waited \d+\.\d s\nNode 3 frozen: the others waited \d+\.\d s\n"
          r"Node 1 alone:  it did not write\n")
@@ -46,7 +47,9 @@ class FirstTrial(TrialTest):
         report = self.trial("report")
         self.assertIn(report, said)
         self.assertRegex(report, r"\AQuorate \S+, 3 nodes, 2 links on knet, .*\nLinux \d+\.\d+, .*\n"
-                                 r"Acknowledged writes: [1-9][\d,]+\. Lost: 0\. Crashes: 0\.\n" + DRILL)
+                                 r"Acknowledged writes: [1-9][\d,]+\. Lost: 0\. Crashes: 0\.\n" + DRILL +
+                                 r"(Link [01]: round trip .*; loss 0 %.*\n){2}(Node \d: longest pause .*\n){3}\n")
+        self.assertNotIn("is down", report)
         self.assertNotRegex(report, r"node\d|10\.99|\blab\b|" + KEY[:12])
 
         lab.shell(2, "journalctl --rotate; journalctl --vacuum-time=1us; rm -f /{run,var}/log/journal/*/*@*")
@@ -63,6 +66,7 @@ class FirstTrial(TrialTest):
         said = self.trial("start --yes node1,fd99:1::1 node2,fd99:1::2")
         self.assertIn("node 1 is node1 (10.99.0.1, fd99:1::1)", said)
         self.assertRegex(said, r"2 nodes, 2 links(?s:.*)Node 2 alone:  it did not write\nOne node had a second vote")
+        self.assertRegex(said, r"Link 0: round trip .*\nLink 1: round trip ")
         self.assert_nothing_remains()
 
     def test_a_pair_with_a_device(self):
@@ -78,9 +82,74 @@ class FirstTrial(TrialTest):
             conf = self.conf.replace("transport: knet", "transport:\t%s \n# token: 1" % transport)
             for node in lab.nodes():
                 lab.write(node, machines.CONF, conf.replace("\n", "\r\n").rstrip())
-            self.assertIn("3 nodes, 1 link on %s, " % transport, self.trial("start --yes"))
+            self.assertRegex(self.trial("start --yes"), "(?s)3 nodes, 1 link on %s, .*Link 0: round trip" % transport)
         self.assert_nothing_remains()
         self.assert_live_cluster_undisturbed()
+
+    def test_a_routed_mesh_with_its_addresses_on_lo(self):
+        """ssh reaches a node only by its name."""
+        lab = self.plain_machines(2)
+        listed = "".join("node {\nname: node%d\nnodeid: %d\nring0_addr: 10.98.0.%d\n}\n" % (k, k, k) for k in (1, 2))
+        for node, other in (1, 2), (2, 1):
+            lab.shell(node, "mkdir /etc/corosync; ip address add 10.98.0.%d/32 dev lo;"
+                            "ip route add 10.98.0.%d via 10.99.1.%d" % (node, other, other))
+            lab.write(node, machines.CONF, "totem {\nversion: 2\n}\nnodelist {\n%s}\n" % listed)
+        self.assertRegex(self.trial("start --yes"), r"(?s)node 2 is node2 \(10\.98\.0\.2\).*Link 0: round trip.*Passed")
+
+
+@harness.long_only
+class Figures(TrialTest):
+    def freeze(self, node):
+        """Waits until it has written again, and ends the trial. Returns the report."""
+        self.lab.shell(node, "systemctl kill -s STOP quorate-trial; sleep 5; systemctl kill -s CONT quorate-trial")
+        count = self.in_trial(node, "ls etc/pve/nodes/node%d" % node)
+        wait_for("a write", lambda: self.in_trial(node, "ls etc/pve/nodes/node%d" % node) != count, 60)
+        self.trial("stop")
+        return self.trial("report")
+
+    @harness.runs_alone
+    def test_the_token_that_the_report_names_keeps_a_frozen_node(self):
+        lab = self.beside_corosync()
+        self.trial("start --yes --for 1h")
+        report = self.freeze(1)
+        self.assertIn("dropped node 1, which had paused", report)
+        self.assertAlmostEqual(float(re.search(r"Node 1: longest pause (\S+) s", report)[1]), 5.1, delta=0.25)
+        token, failover = re.search(r"Raise token to (\d+) .* stops writes for about (\S+) s", report).groups()
+        self.assertLessEqual(int(token), 2 * 4500)  # a node is excluded after 1.1 tokens, so 4500 would not do
+        least, most = re.findall(r"not scheduled for (\d+) to (\d+) ms", self.trial_journal(1))[-1]
+        self.assertTrue(4850 < int(least) and 5000 <= int(most) < 5350, (least, most))
+
+        lab.write(1, machines.CONF, self.conf.replace("token: 3000", "token: " + token))
+        self.trial("start --yes --for 1h")
+        report = self.freeze(1)
+        self.assertRegex(report, r" - +node 1 paused\n\nPassed")
+        self.assertAlmostEqual(float(re.search(r"killed: the others waited (\S+) s", report)[1]), float(failover),
+                               delta=float(failover) / 4)
+
+    def test_delay_and_loss_on_one_link(self):
+        lab = self.beside_corosync()
+        relay = subprocess.Popen(timeline.in_switch(lab, "python3", "-c", BAD_LINK), stdout=subprocess.PIPE, text=True)
+        lab.children.append(relay)
+        self.assertEqual(relay.stdout.readline(), "ready\n")
+        timeline.drop(lab, "iifname { net1port1, net1port2, net1port3 } meta l4proto udp")
+        said = self.trial("start --yes")
+        sound, bad = ((float(trip), float(loss)) for trip, loss in re.findall(
+            r"Link [01]: round trip (\S+) ms.*; loss (\S+) %", said))
+        harness.record("trial", "20 ms each way, 2 % loss", "round trip %g ms, loss %g %%" % bad)
+        self.assertAlmostEqual(bad[0], 40, delta=10)
+        self.assertAlmostEqual(bad[1], 2, delta=0.5)
+        self.assertTrue(sound[0] < 2 and sound[1] == 0, sound)
+
+    def test_a_blocked_second_link_is_no_reason_for_a_higher_token(self):
+        lab = self.beside_corosync()
+        self.drop_ports(3, "15406")
+        down = "Link 1 is down between nodes 1 and 3, 2 and 3. .* UDP port 15406"
+        self.assertRegex(self.trial("start --yes --for 1h"), down)
+        timeline.drop(lab, "iifname net0port3 meta l4proto udp")
+        self.wait_report(r"dropped node 3(?s:.*)leave token alone.* Link 1 was down then\.\n" + down)
+        lab.lab("heal")
+        self.trial("stop")
+        self.assertNotIn("Raise token", self.trial("report"))
 
 
 @harness.long_only
@@ -174,7 +243,7 @@ class Endings(TrialTest):
         lab.shell(1, "kill -STOP " + totemd)
         wait_for("the drop", lambda: "EVENT dropped 1" in self.trial_journal(2), 60)
         lab.shell(1, "kill -CONT " + totemd)
-        self.assertEqual(self.wait_report(r" (-|late token) +dropped node 1, which had paused(?s:.*)Raise token"), 0)
+        self.assertEqual(self.wait_report(r" (-|late token) +dropped node 1, which had paused(?s:.*)Raise token to"), 0)
         wait_for("an undone rename", lambda: self.in_trial(
             1, "mv etc/pve/nodes/node3/count.* etc/pve/nodes/node3/count.1")[0] == 0, 60)
         self.assertEqual(self.wait_report(r"Lost: [1-9]"), 1)
@@ -227,17 +296,40 @@ class Endings(TrialTest):
         lab.reboot(2)
         lab.wait_members(lab.nodes(), 60)
         self.assert_nothing_remains([2, 3])
-        self.assertEqual(self.wait_report(r"Node 2 left the trial early.*not rejoin(?s:.*)Node 3 left"), 1)
-        self.assertNotIn("Raise token", self.last_report)
+        self.assertEqual(self.wait_report(r"Node 2 was rebooted(?s:.*)Node 3 left the trial early.*not rejoin"), 1)
+        self.assertNotRegex(self.last_report, "Raise token|Failed: Node 2")
         self.trial("stop")
         self.assert_nothing_remains()
+
+    def test_orderly_reboots_in_turn(self):
+        """The first is of the node that reports."""
+        lab = self.beside_corosync()
+        self.trial("start --yes --for 7d")
+        lab.reboot(1)
+        lab.wait_members(lab.nodes(), 60)
+        self.assertEqual(self.wait_report(r"so far(?s:.*)Node 1 was rebooted or shut down on day \d \d\d:\d\d"), 0)
+        self.assertNotIn("EVENT dropped", self.trial_journal(2))  # it has said goodbye, so nobody has waited
+        self.assertNotIn("too few", self.last_report)
+        lab.reboot(2)
+        lab.wait_members(lab.nodes(), 60)
+        self.assertEqual(self.wait_report(r"Node 2 was rebooted.*\nFrom day .* too few nodes were left"), 0)
+        self.assertNotIn("token", self.last_report.replace("late token", ""))
+        lab.shell(3, "systemctl stop quorate-trial")
+        self.assertEqual(re.findall("Failed: Node . left", self.trial("report", status=1)), ["Failed: Node 3 left"])
+        self.assert_nothing_remains()
+
+        self.start_until("is frozen")
+        lab.reboot(1)
+        self.assert_nothing_remains(seconds=300)
+        self.assertRegex(self.trial("report", status=1),
+                         r"Node 1 was rebooted .* and the drill\. Start the trial again")
 
     def test_a_pair_loses_the_node_with_the_second_vote(self):
         lab = self.beside_corosync(2, device=True)
         said = self.trial("start --yes --for 7d")
         first = int(re.search(r"node \d is node(\d)", said)[1])
         lab.reboot(first)
-        self.assertEqual(self.wait_report(r"node %d left; no quorum .*; no write for 60 s" % first, seconds=180), 1)
+        self.assertEqual(self.wait_report(r"node %d left; no quorum .*; no write for 60 s" % first, seconds=180), 0)
         self.assertNotRegex(self.last_report, "Raise token|HA resets")
         self.trial("stop")
         self.assert_nothing_remains()
@@ -288,8 +380,7 @@ class Refusals(TrialTest):
                 self.assert_nothing_remains()
         self.assertIn("node1, node2, node3: port 5410 is too near", self.trial("start --yes --port 5410", status=1))
 
-        lab.shell(3, "nft 'add table inet t; add chain inet t in { type filter hook input priority 0; };"
-                     "add rule inet t in udp dport 15405-15406 drop'")
+        self.drop_ports(3, "15405-15406")
         self.assertRegex(self.trial("start --yes", status=1), "no cluster formed.*UDP port 15405-15406")
         self.assert_nothing_remains()
 
