@@ -168,6 +168,16 @@ sub typical_and_worst {
         $worst->{$what} > $typical && @ids > 2 ? ' (' . nodes(@$worst{'id', "${what}_node"}) . ')' : '';
 }
 
+# By link, the pairs of nodes between which totemd calls it down.
+sub dead_links {
+    my %ends;
+    for my $node (@nodes) {
+        /(\d):(\d+)/ and push @{$ends{$1}}, join ' and ', numbers($node->{HOST}[0], $2) for split /,/, $node->{SUM}[4] // '';
+    }
+    return %ends;
+}
+my %dead = dead_links();
+
 sub print_links {
     my %heard;
     for my $link (numbers(keys %measured)) {
@@ -175,8 +185,9 @@ sub print_links {
         my $trip = typical_trip($link);
         $heard{$_->{id}} += $_->{rounds} for @{$measured{$link}};
         print("Link $link: not measured\n"), next if !$rounds;
-        printf "Link %d: %s; loss %s\n", $link, $trip ? 'round trip ' . typical_and_worst($link, 'worst_trip', $trip, 'ms') : 'no round trip',
-            typical_and_worst($link, 'worst_loss', 100 * $lost / $rounds, '%');
+        printf "Link %d: %s; loss %s%s\n", $link,
+            $trip ? 'round trip ' . typical_and_worst($link, 'worst_trip', $trip, 'ms') : 'no round trip',
+            typical_and_worst($link, 'worst_loss', 100 * $lost / $rounds, '%'), $dead{$link} ? '; but down for the ring' : '';
     }
     my @deaf = grep { !$heard{$_} && $node{$_}{'WHOLE start'} } keys %heard;
     printf "No probe has reached %s. To measure the links, admit UDP port %d.\n", nodes(@deaf), $probe_port if @deaf;
@@ -196,17 +207,13 @@ sub print_reboots {
     printf "Node %d was rebooted or shut down on %s, which ended its part%s.\n", $_->{HOST}[0], day_and_time($_->{last}),
         $_->{'WHOLE alone'} ? '' : ' and the drill. Start the trial again' for @rebooted;
     my $last = first { too_few_are_left($_->{last}) } grep { $_->{WATCH} } @rebooted or return;
-    printf "From %s on, too few nodes were left for quorum, so no more writes were tested. To go on, stop the trial and start another.\n",
-        day_and_time($last->{last});
+    printf "From %s on, too few nodes were left for quorum, so no more writes were tested. "
+        . "To go on, stop the trial and start another.\n", day_and_time($last->{last});
 }
 
 sub print_dead_links {
-    my %ends;
-    for my $node (@nodes) {
-        /(\d):(\d+)/ and push @{$ends{$1}}, join ' and ', numbers($node->{HOST}[0], $2) for split /,/, $node->{SUM}[4] // '';
-    }
     printf "Link %d is down between nodes %s. Check that network, and that no firewall drops UDP port %d.\n",
-        $_, join(', ', uniq sort @{$ends{$_}}), $port + $_ for numbers(keys %ends);
+        $_, join(', ', uniq sort @{$dead{$_}}), $port + $_ for numbers(keys %dead);
 }
 
 # The longest time for which a node stood still, if a higher token would have kept it. A node that was cut off counts too,
@@ -240,9 +247,9 @@ sub token_advice {
     my ($failover, $fits) = !$needed ? ()
         : plan($pause, '--token', "${needed}ms") =~ /"present": \{.*?"failover_s": ([\d.]+|null).*?"fits_watchdog": (\w+)/s;
     return "Raise token before you move. totem-sim did not answer here; 'totem-sim plan --pause ${pause}s' names the value." if !$fits;
-    my $advice = "Raise token to $needed before you move, to outlast $pause s.";
+    my $advice = "Raise token to $needed or more in corosync.conf before you move, to outlast $pause s.";
     return "$advice With any token, your cluster has no failover." if $failover eq 'null';
-    return sprintf '%s A dead node then stops writes for about %.1f s.', $advice, $failover if $fits eq 'true';
+    return sprintf '%s With %d, a dead node stops writes for about %.1f s.', $advice, $needed, $failover if $fits eq 'true';
     return sprintf "Find out why a node stood still for %s s. The token that outlasts that, %d, would let a dead node stop writes "
         . "for %.1f s, which is too long for HA.", $pause, $needed, $failover;
 }

@@ -94,7 +94,7 @@ describe_trial() {
     done
     echo "It measures the links on UDP port $(probe_port)."
     echo "It installs nothing, and its drill kills and freezes only its own daemons. But it shares your links, disks and kernel."
-    echo "On three nodes, each sends about 220 kbit/s, writes 2 GB a day, and uses 70 MB of memory and 2 % of a core."
+    echo "On three nodes, each sends about 240 kbit/s, writes 2 GB a day, and uses 75 MB of memory and 3 % of a core."
     if ((watch_seconds)); then
         echo "After the drill, it watches until about $(date -d "$watch_seconds seconds" '+%F %H:%M'), and then removes itself."
     else

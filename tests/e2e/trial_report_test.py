@@ -91,8 +91,9 @@ Node 3: longest pause 0.3 s, longest wait for a write under 0.1 s
               corosync      trial
 day 2 02:03   late token    dropped node 2, which had paused
 
-The trial lost a node or its quorum 1 time when corosync did not. Raise token to 6400 before you move, to outlast \
-5.1 s. A dead node then stops writes for about 6.8 s. The trial ran at normal priority.
+The trial lost a node or its quorum 1 time when corosync did not. Raise token to 6400 or more in corosync.conf \
+before you move, to outlast 5.1 s. With 6400, a dead node stops writes for about 6.8 s. \
+The trial ran at normal priority.
 Passed: no write was lost, no daemon crashed, and the drill went as it should.
 """)
         question = "plan --json --jobs 1 --files-follow-quorum yes --pause 5.1s --nodes 3 --round-trip 20000us"
@@ -127,7 +128,7 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
 
     def test_an_outage_counts_as_a_pause_only_if_corosync_has_ridden_it_out(self):
         self.drop_node_2("silent 4.2 1")
-        self.assertIn("Raise token to 6400 before you move, to outlast 4.2 s", self.report(0))
+        self.assertRegex(self.report(0), "Raise token to 6400 .* to outlast 4.2 s")
         self.journals = {node: text.replace("igc logs", "igc none") for node, text in self.journals.items()}
         self.assertNotIn("Raise token", self.report(0))
 
@@ -149,6 +150,7 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
         report = self.report(0)
         self.assertIn("Link 1 is down between nodes 1 and 3, 2 and 3. Check that network, and that no firewall drops "
                       "UDP port 15406.\n", report)
+        self.assertRegex(report, r"Link 0: .*%\nLink 1: .*; but down for the ring\n")
         self.assertIn("No probe has reached node 2. To measure the links, admit UDP port 15407.\n", report)
 
     def test_an_orderly_reboot_ends_only_that_nodes_part(self):

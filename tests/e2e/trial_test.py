@@ -40,7 +40,7 @@ class FirstTrial(TrialTest):
         began = time.monotonic()
         said = self.move(START)
         self.assertLess(time.monotonic() - began, 300)
-        self.assertRegex(said, r"(?s)UDP port 15405-15406.*220 kbit/s.*Go on\?.*Passed.*has been removed")
+        self.assertRegex(said, r"(?s)UDP port 15405-15406.*240 kbit/s.*Go on\?.*Passed.*has been removed")
         self.assert_nothing_remains()
         self.assert_live_cluster_undisturbed()
 
@@ -144,8 +144,9 @@ class Figures(TrialTest):
         lab = self.beside_corosync()
         self.drop_ports(3, "15406")
         down = "Link 1 is down between nodes 1 and 3, 2 and 3. .* UDP port 15406"
-        self.assertRegex(self.trial("start --yes --for 1h"), down)
-        timeline.drop(lab, "iifname net0port3 meta l4proto udp")
+        self.assertRegex(self.trial("start --yes --for 1h"), r"Link 1: .* but down for the ring\n(?s:.*)" + down)
+        for way in "iifname", "oifname":
+            timeline.drop(lab, way + " port3 meta l4proto udp")
         self.wait_report(r"dropped node 3(?s:.*)leave token alone.* Link 1 was down then\.\n" + down)
         lab.lab("heal")
         self.trial("stop")
