@@ -271,7 +271,7 @@ sub print_advice {
 }
 
 # A node that is cut off drops all others, so only those that kept their quorum are believed.
-# What follows when a node leaves the trial is not blamed on the timers. But the others must write again, if they can have quorum.
+# The loss of a node that has left the trial is not blamed on the timers. But the others must write again, if they can have quorum.
 sub describe {
     my ($moment, $stack) = @_;
     my %by = map { $_ => {} } qw(late inquorate dropped paused stalled left);
@@ -280,14 +280,16 @@ sub describe {
         push @{$by{$kind}{$id}}, @others;
     }
     my @dropped = numbers(map { $by{inquorate}{$_} ? () : @{$by{dropped}{$_}} } keys %{$by{dropped}});
-    my %gone = map { $_ => 1 } keys %{$by{left}}, grep { !$node{$_} || has_left($_, $moment->[-1][1]) }
-        map { @$_ } $stack eq 'trial' ? values %{$by{dropped}} : ();
+    my %gone = map { $_ => 1 } keys %{$by{left}}, map {
+        my (undef, $time, undef, undef, @others) = @$_;
+        grep { !$node{$_} || has_left($_, $time) } @others;
+    } grep { $stack eq 'trial' && "@$_[2, 3]" eq 'trial dropped' } @$moment;
     my @texts = map { $gone{$_} ? "node $_ left" : $_ > 65535 ? 'dropped a node'    # corosync has made that id from an address
         : "dropped node $_" . ($by{paused}{$_} ? ', which had paused' : '') } numbers(@dropped, keys %gone);
     delete @{$by{$_}}{@dropped} for qw(inquorate paused);
     push @texts, 'no quorum on ' . nodes(keys %{$by{inquorate}}) if %{$by{inquorate}};
     push @texts, 'no write for 60 s on ' . nodes(keys %{$by{stalled}}) if %{$by{stalled}};
-    my $harmed = !%gone && !too_few_are_left($moment->[-1][1]) && @texts;
+    my $harmed = !too_few_are_left($moment->[-1][1]) && (%gone ? any { !$gone{$_} } @dropped : @texts);
     for my $id (map { $_->[0] } grep { $_->[2] eq $stack && $_->[3] eq 'stalled' && !too_few_are_left($_->[1] + $HA_RESETS) } @$moment) {
         next if any { !$node{$_} } keys %gone;    # that node's lack of data is the fault
         $node{$id}{stalled} = 1;
@@ -299,12 +301,15 @@ sub describe {
         down => [map { /^(\d):/ } map { @$_[4 .. $#$_] } grep { $_->[3] eq 'down' } @$moment]};
 }
 
-# For each moment: its time, and what corosync and the trial did.
+# For each moment: its time, and what corosync and the trial did. A reboot begins a new one, so it excuses nothing earlier.
 sub judge_moments {
     my ($busy_until, @moments) = (0);
     my @reboots = map { [$_->{HOST}[0], $_->{last}, 'trial', 'left'] } grep { $_->{rebooted} && $_->{WATCH} } @nodes;
+    for my $stall (grep { $_->[3] eq 'stalled' } @events) {    # the last write was some seconds before the reboot that caused it
+        $stall->[1] = max $stall->[1], grep { $_ <= $stall->[1] + $MOMENT } map { $_->[1] } @reboots;
+    }
     for my $event (sort { $a->[1] <=> $b->[1] } @reboots, grep { $_->[3] ne 'silent' } @events) {
-        push @moments, [] if $event->[1] > $busy_until + $MOMENT;
+        push @moments, [] if $event->[3] eq 'left' || $event->[1] > $busy_until + $MOMENT;
         $busy_until = max $busy_until, $event->[1] + ($event->[3] eq 'paused' && $event->[4] || 0);
         push @{$moments[-1]}, $event;
     }

@@ -158,6 +158,16 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
         self.assertRegex(self.report(0), r"02:03 +- +node 3 left\n\nNode 3 was rebooted or shut down on day 2 02:03, "
                                          r"which ended its part\.\nPassed")
 
+    def test_a_reboot_excuses_no_drop_before_it_and_none_of_another_node(self):
+        for node, seconds, rows in ((3, 65020, r"which had paused\n.* node 3 left\n"),
+                                    (2, 65020, r"which had paused\n.* node 2 left\n"),
+                                    (3, 64980, r"which had paused; node 3 left\n")):
+            with self.subTest(rows):
+                self.setUp()
+                self.drop_node_2("paused 5 2")
+                self.leave(node, seconds)
+                self.assertRegex(self.report(0), rows + r"\n.*Raise token to 6400")
+
     def test_any_other_way_to_leave_fails(self):
         for shutdown, end in (None, "END"), (3600, "END"), (0, "MUTED"):
             self.setUp()
