@@ -75,7 +75,7 @@ Experiment with_flood(Experiment experiment) {
 std::string cell_name(const Cell& cell, const LatencyQuestion& question) {
     std::vector<std::string> parts{counted(cell.nodes, "node")};
     if (question.tokens.size() > 1) {
-        parts.push_back("a token of " + time_or(cell.token));
+        parts.push_back("totem.token " + time_or(cell.token));
     }
     if (question.jitters.size() > 1) {
         parts.push_back((cell.jitter == Duration{} ? "no" : time_or(cell.jitter)) + " jitter");
@@ -307,10 +307,12 @@ void judge_tokens(const Sweep& sweep, report::Answer& answer) {
     const auto enough = std::ranges::upper_bound(tokens, too_short.value_or(Duration{}));
     answer.verdict.push_back(
         enough == tokens.end()
-            ? "Even a token of " + duration_text(tokens.back()) +
+            ? "Even a totem.token of " + duration_text(tokens.back()) +
                   " does not hold the ring together in every row."
-            : "A token of " + duration_text(*enough) + " holds the ring together in every row" +
+            : "A totem.token of " + duration_text(*enough) +
+                  " holds the ring together in every row" +
                   (too_short ? ", and one of " + time_or(too_short) + " does not." : "."));
+    answer.verdict.emplace_back("No host pauses in these runs. totem-sim plan allows for that.");
 }
 
 void judge_speed(const Sweep& sweep, report::Answer& answer) {

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "cfs/core/replica/replica.h"
 #include "sim/ask/setup.h"
 #include "sim/ask/timeouts.h"
 #include "sim/ask/words.h"
@@ -173,7 +174,10 @@ Duration settling_time(const Experiment& experiment) {
         timers.detection != 0 && !experiment.compare && std::ranges::max(rotation.losses) == 0;
     const std::int64_t waits = fast ? 3 * std::int64_t{timers.detection}
                                     : timers.token + 2 * std::int64_t{timers.consensus};
-    const std::chrono::milliseconds sum{waits + device};
+    // A side with quorum but without a majority of the replicas writes only after this.
+    const auto without_majority = experiment.follows_quorum() ? cfs::ReplicaOptions{}.override_wait
+                                                              : std::chrono::milliseconds{};
+    const auto sum = std::chrono::milliseconds{waits + device} + without_majority;
     const Duration each = mean_rotation(timers, rotation);
     const Duration rotations = std::min<Duration>(each, std::chrono::seconds{3}) * kRotations;
     return std::chrono::ceil<std::chrono::seconds>(sum + rotations) + std::chrono::seconds{2};

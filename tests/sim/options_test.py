@@ -42,6 +42,12 @@ class Device(SimulatorTest):
         self.assertEqual(ours, self.json("partition --config corosync.conf --all"))
         self.assertEqual(ours["device_votes"], 2)
 
+    def test_all_waits_for_a_last_node_that_writes_without_a_majority(self):
+        answer = self.json("partition --nodes 3 --device --all --files-follow-quorum yes")
+        waits = [case["writable_s"] for case in answer["cases"] if case["quorate"] == [[1]]]
+        self.assertNotIn(None, waits)
+        self.assertGreater(max(waits), 10)
+
     def test_a_file_is_edited_as_by_pvecm(self):
         command = "partition --config corosync.conf --split 1 --after 1s --seeds 1"
         for before, after in (("two_node: 1", FFSPLIT), ("expected_votes: 2", "expected_votes: 3\n" + FFSPLIT),
@@ -107,17 +113,17 @@ class Lists(SimulatorTest):
 
     def test_headings_and_charts_name_only_what_varies(self):
         text = self.text(self.SWEEP + "--nodes 3 --token 1s,3s --jitter 0ms,2ms --compare --report page.html")
-        for words in "3 nodes, a token of 1 s, no jitter and no loss", "3 nodes, a token of 3 s, 2 ms jitter and no":
+        for words in "3 nodes, totem.token 1 s, no jitter and no loss", "3 nodes, totem.token 3 s, 2 ms jitter and no":
             self.assertIn(words, text)
             self.assertIn('"name":"' + words, self.read("page.html"))
         self.assertIn("3 nodes and no loss:\n", self.text(self.SWEEP + "--nodes 3 --token 1s --jitter 2ms"))
 
     def test_the_verdict_names_the_token_that_is_enough(self):
         answer = self.json(self.SWEEP + "--nodes 3 --jitter 100ms --token 150ms,3s,5s", 1)
-        self.assertIn("A token of 3 s holds the ring together in every row, and one of 150 ms does not.",
+        self.assertIn("A totem.token of 3 s holds the ring together in every row, and one of 150 ms does not.",
                       answer["verdict"])
         answer = self.json(self.SWEEP + "--nodes 3 --jitter 100ms --token 150ms,160ms", 1)
-        self.assertIn("Even a token of 160 ms does not hold the ring together in every row.", answer["verdict"])
+        self.assertIn("Even a totem.token of 160 ms does not hold the ring together in every row.", answer["verdict"])
 
     def test_each_size_has_its_own_device(self):
         answer = self.json(self.SWEEP + "--nodes 2,3,4 --device")
