@@ -10,6 +10,7 @@ from harness import OURS, PEERS, wait_for
 
 CONF = "/etc/corosync/corosync.conf"
 CONFIRMED = "/var/lib/corosync/totemd_confirmed"
+ANSWER_LIFE_S = 3  # for which a node goes by another's last answer
 
 
 class Rejoin(harness.LabTest):
@@ -142,8 +143,11 @@ class Rejoin(harness.LabTest):
             wait_for("the confirmation", lambda n=node: "file 1 " in self.lab.run(n, "cat", CONFIRMED, check=False), 10)
         self.lab.stop(2)
         self.lab.wait_members([1], 15, quorate=False)
+        # Until node 2's last answer expires, node 1 takes it for a majority in service, whose file it would fetch.
+        expired = harness.now() + ANSWER_LIFE_S
         self.lab.tool(1, "corosync-quorumtool", "-e", "1")
         self.lab.wait_members([1], 15)
+        wait_for("the end of node 2's answer", lambda: harness.now() > expired, 15)
         self.change(self.conf(2, listed), (1,))
 
     @harness.long_only
