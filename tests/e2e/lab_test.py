@@ -105,6 +105,18 @@ class Lab(unittest.TestCase):
                 test -d $folder/of_the_host
             done""", harness.LAB), 0)
 
+    def test_a_cut_that_is_reopened_closes_by_itself(self):
+        def answers():
+            return self.lab("run", "1", "timeout", "1", "bash", "-c", "echo >/dev/tcp/10.99.0.2/9") == 1  # refused
+        self.addCleanup(self.lab, "down")
+        for words in ("up", "2"), ("blackout",):
+            self.assertEqual(self.lab(*words), 0)
+        self.assertFalse(answers())
+        self.assertEqual(self.lab("reopen", "600000"), 0)
+        harness.wait_for("an answer", answers, 60)
+        self.assertEqual(self.lab("reopen", "100"), 0)
+        harness.wait_for("the end of the answers", lambda: not answers(), 60)
+
     def test_a_program_may_say_more_than_a_pipe_holds(self):
         with subprocess.Popen(["seq", "100000"], text=True, stdout=subprocess.PIPE) as child:
             self.assertEqual(harness.finish([child], 10)[0].split(), list(map(str, range(1, 100001))))

@@ -143,10 +143,8 @@ class NetworksTest(files.FilesTest):
         self.wait_network(network, DEAD)
         before = {pair: len(self.reports(*pair, network)) for pair in PAIRS}
         for _ in range(6 if harness.FULL else 2):
-            self.lab.lab("heal")
-            time.sleep(1)  # the rhythm of the fault
-            self.on(network, "blackout")
-            time.sleep(1)
+            self.on(network, "reopen", 1000)  # after 2 s without a loss, the path would rightly be readmitted
+            time.sleep(2)  # the rhythm of the fault
         for pair in PAIRS:
             self.assertNotIn(UP, self.reports(*pair, network)[before[pair]:], "readmitted while it flaps")
         self.recover()
