@@ -4,6 +4,7 @@ A copy has all that was written, synced or not. tests/vms cuts the power of real
 """
 
 import dataclasses
+import fcntl
 import json
 import os
 import re
@@ -21,10 +22,13 @@ WRITTEN = "/etc/pve/written"
 # Two cuts count as one if they differ only in these: files that change all the time, drafts, notes and old copies.
 NOISE = re.compile(r"/(cfs\.db|history\.db|totemd_records|ringid_|backup/partial|nssdb/|pvecm-input|\.held-)"
                    r"|/nssdb\.pvecm-new/(?!cert9\.db$)|-(new|old)$|\.(new|tmp|old)$|\.[A-Za-z0-9]{6}$")
+# No write begins while this file is locked. A slow reader would otherwise never find the disks at rest.
+COPYING = "/run/copying"
 # The folder exists only while /etc/pve is mounted.
 WRITER = """for ((name = 0; ; name++)); do
+        flock %s true
         echo $name 2>/dev/null >%s/$name && echo $name >>/run/acknowledged; sleep 0.3
-    done""" % WRITTEN
+    done""" % (COPYING, WRITTEN)
 POWER_OFF = """kill -KILL $(pgrep -x 'totemd|cfsd|pvecm.*|totemctl|corosync-q.*') 2>/dev/null || true
     while pgrep -x -r D,R,S,T 'totemd|cfsd|pvecm.*|totemctl|corosync-q.*' >/dev/null; do sleep 0.02; done
     umount -l /etc/pve 2>/dev/null || true
@@ -178,8 +182,10 @@ class Recorder:
         return self.power.read(self.writer, "/run/acknowledged").split()
 
     def copy(self, after: str) -> Cut:
-        acknowledged = self.written()  # first, so that the disks must have all of them
-        return Cut(after, self.power.disks(), acknowledged)
+        with open(self.power.roots[self.writer] + COPYING, "a") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            acknowledged = self.written()  # first, so that the disks must have all of them
+            return Cut(after, self.power.disks(), acknowledged)
 
     def state(self, cut: Cut) -> Any:
         return self.steps_in_tree, frozenset(
