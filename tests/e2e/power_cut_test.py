@@ -421,7 +421,8 @@ class PowerCuts(health_lab.HealthTest):
             self.assert_files(before & after, cut.acknowledged)
         else:
             self.obey("a mount", lambda: all(map(self.lab.files_status, before)), [])
-        if row.joins:  # the nodes have quorum before the device votes, and until then a join is rightly refused
+        # The nodes have quorum before the device votes, and until then a join or a sleep is rightly refused.
+        if row.joins or name_of(self.command) == "sleep":
             self.obey("the vote of a device that starts at boot", lambda: not any(
                 self.lab.attempt(node, "bash", "-ec", ENABLED_DEVICE_VOTES)[0] for node in before), [])
         if row.repeat and cut.after != "the end":
