@@ -39,6 +39,14 @@ print(json.dumps({'failed': failed, 'times': times}))
 
 
 class SlowLineTest(files.FilesTest):
+    def fill(self, count, size):
+        """Writes the files on node 1. That may take any time, as long as it goes on."""
+        writer = self.lab.popen(1, "python3", "-c", FILL, str(count), str(size), own_share=True)
+        while writer.poll() is None:
+            goal = self.status(1)["version"] + 200
+            wait_for("more files", lambda: writer.poll() is not None or self.status(1)["version"] >= goal, 120)
+        self.assertEqual(writer.returncode, 0, writer.stdout.read())
+
     def miss(self, sizes):
         """Node 3 is off while node 1 writes {size: count} files. Returns the bytes it lacks."""
         self.stop(3)
@@ -46,21 +54,23 @@ class SlowLineTest(files.FilesTest):
         self.lab.wait_members([1, 2], 15)
         self.wait_writable([1, 2])
         for size, count in sizes.items():
-            self.lab.run(1, "python3", "-c", FILL, str(count), str(size), timeout=120)
+            self.fill(count, size)
         records = min(self.status(1)["version"], 4096)
         return sum(size * count for size, count in sizes.items()) + records * RECORD_BYTES
 
-    def returns(self, missed, mbit, queue_ms, meanwhile=lambda: None):
-        writers = [self.lab.popen(node, "python3", "-c", STEADY, f"/etc/pve/steady{node}")
+    def start_node_3(self):
+        self.lab.start(3)
+        self.start(3, mounted=False)  # it says so only once it has caught up
+
+    def returns(self, missed, mbit, queue_ms):
+        writers = [self.lab.popen(node, "python3", "-c", STEADY, f"/etc/pve/steady{node}", own_share=True)
                    for node in (1, 2)]
         for writer in writers:
             self.assertEqual(writer.stdout.readline(), "writing\n")
         self.lab.lab("rate", "3", str(mbit), str(queue_ms))
         needed = missed * 8 / (mbit * 1e6)
         start = time.monotonic()
-        self.lab.start(3)
-        self.start(3, mounted=False)  # it says so only once it has caught up
-        meanwhile()
+        self.start_node_3()
         self.wait_writable([3], 3 * needed + 15 - (time.monotonic() - start))
         took = time.monotonic() - start
         times = []
@@ -74,8 +84,11 @@ class SlowLineTest(files.FilesTest):
                        f"{queue_ms} ms", f"{took:.1f} s, the line needs {needed:.1f} s; writes: "
                        f"median {times[len(times) // 2]:.2f} s, longest {times[-1]:.2f} s")
         self.assertNotIn("state transfer from it failed", self.log(3))
-        sums = [self.lab.run(node, "sh", "-c", "cat /etc/pve/*-* | md5sum") for node in (1, 3)]
-        self.assertEqual(sums[0], sums[1])
+        self.assertEqual(self.sums(1), self.sums(3))
+
+    def sums(self, node):
+        names = [name for name in self.listing(node) if re.fullmatch(r"\d+-\d+", name)]
+        return self.lab.run_on_files(node, "md5sum", files.MOUNT, names).splitlines()
 
 
 class Quick(SlowLineTest):
@@ -84,17 +97,22 @@ class Quick(SlowLineTest):
         text = self.lab.run(node, PVECM, "status", check=False)
         self.assertNotIn("its mount at /etc/pve does not answer", text)
         found = re.search(r"catching up, (\d+) of about (\d+) KiB fetched", text)
-        return int(found[1]) if found and 900 < int(found[2]) < 1300 else 0
+        return int(found[1]) if found and 18000 < int(found[2]) < 26000 else 0
 
-    def shows_progress(self):
+    def test_a_node_that_catches_up_shows_its_progress(self):
+        """The line needs 80 s for these files, so the transfer outlasts the questions."""
+        self.ring([OURS] * 3, transport="knet")
+        self.miss({1024000: 20})
+        self.lab.lab("rate", "3", "2", "50")
+        self.start_node_3()
         first = wait_for("progress on node 3", lambda: self.fetched_kib(3), 15)
         wait_for("more progress on node 1", lambda: self.fetched_kib(1) > first, 15)
         self.assertIn("cfsd on node3 is catching up",
                       self.lab.run(2, PVECM, "explain", check=False))
 
-    def test_a_node_catches_up_and_shows_its_progress(self):
+    def test_a_node_catches_up(self):
         self.ring([OURS] * 3, transport="knet")
-        self.returns(self.miss({10240: 100}), 2, 50, self.shows_progress)
+        self.returns(self.miss({10240: 100}), 2, 50)
 
     def test_on_knet_a_write_that_is_larger_than_the_queue_reaches_the_slow_node(self):
         self.ring([OURS] * 3, transport="knet", token=3000)  # allows the largest frames

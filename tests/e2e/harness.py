@@ -163,6 +163,8 @@ class Cluster:
         if words[0] == "run":  # the same without a shell, since tests poll with it
             with open(os.path.join(self.state, "node%s.pid" % words[1])) as pid:
                 command = ["nsenter", "-t", pid.read().strip(), "-n", "-m", "-p", "-u", "-i", "--", *words[2:]]
+        # Linux shares the processors among sessions. Each daemon has one, and all tests of a run have one together.
+        options.setdefault("start_new_session", words[0] not in ("up", "down"))
         return subprocess.run(command, env=env, check=options.pop("check", True), **options)
 
     def run(self, node, *command, check=True, timeout=30):
@@ -174,9 +176,15 @@ class Cluster:
                                  (command, node, done.returncode, done.stdout))
         return done.stdout
 
-    def popen(self, node, *command, stdin=None):
+    def run_on_files(self, node, command, directory, names):
+        """The output for all these files. Each hundred has its own deadline, so that their number does not matter."""
+        paths = ["%s/%s" % (directory, name) for name in names]
+        return "".join(self.run(node, command, *paths[at:at + 100]) for at in range(0, len(paths), 100))
+
+    def popen(self, node, *command, stdin=None, own_share=False):
+        """With `own_share`, the program gets as much of a busy machine as a daemon does."""
         child = subprocess.Popen([LAB, "run", str(node), *command], text=True, stdin=stdin,
-                                 env=dict(os.environ, QUORATE_LAB=self.state),
+                                 env=dict(os.environ, QUORATE_LAB=self.state), start_new_session=own_share,
                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         self.children.append(child)
         return child
@@ -365,12 +373,12 @@ class Cluster:
             raise AssertionError("%s\n%s" % (error, views)) from None
 
     def load(self, node, members, send, expect, sizes=(64, 64), deadline=60, trace=None,
-             rate=0, senders=()):
+             rate=0, senders=(), own_share=False):
         command = [os.path.join(BIN, "cpg_load"), "--members", str(members), "--send", str(send),
                    "--expect", str(expect), "--size", str(sizes[0]), str(sizes[1]),
                    "--deadline", str(deadline), "--seed", str(node), "--rate", str(rate)]
         command += ["--from", ",".join(map(str, senders))] if senders else []
-        return self.popen(node, *command, *(["--trace", trace] if trace else []))
+        return self.popen(node, *command, *(["--trace", trace] if trace else []), own_share=own_share)
 
 
 def finish(children, seconds):

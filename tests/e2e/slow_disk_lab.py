@@ -124,12 +124,12 @@ class SlowDiskTest(proxmox_lab.ProxmoxTest):
         nodes = self.lab.nodes()
         self.wait_regular(nodes)
         for writer in nodes:
-            written = self.written(writer)
+            written = sorted(self.written(writer))
             self.spread(writer, *nodes)
+            folder = "nodes/node%d/count" % writer
             for node in nodes:
-                found = self.shell(node, "find %s/nodes/node%d/count -type f ! -name '*.*' -ignore_readdir_race "
-                                   "-exec cat {} +" % (MOUNT, writer))
-                self.assertEqual(written - set(found.split()), set())
+                self.assertEqual(set(written) - set(self.listing(node, folder)), set())
+                self.assertEqual(self.lab.run_on_files(node, "cat", MOUNT + "/" + folder, written).split(), written)
 
     def rides_out(self, ms, nodes, seconds=70):
         """No quorum of disks exists without those of `nodes`."""

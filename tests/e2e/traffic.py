@@ -21,12 +21,13 @@ while not os.path.exists(stop):
 print(count)
 """
 
-# Prints how many files of DIRECTORY have the content that WRITER gives them.
-READER = """
-import os, sys
-print(sum(open(sys.argv[1] + '/' + name).read() == '%07d\\n' % int(name) * 500
-          for name in os.listdir(sys.argv[1])))
-"""
+
+def assert_written(test, cluster, node, directory, count):
+    """The directory has just that many files, with the content that WRITER gives them."""
+    test.assertEqual(len(cluster.run(node, "ls", directory).split()), count, "%s on node %d" % (directory, node))
+    found = cluster.run_on_files(node, "cat", directory, range(count))
+    test.assertTrue(found == "".join("%07d\n" % number * 500 for number in range(count)),
+                    "%s differs on node %d" % (directory, node))
 
 
 class Traffic:
@@ -36,9 +37,14 @@ class Traffic:
         self.test, self.cluster = test, cluster
         nodes = cluster.nodes()
         self.loads = [cluster.load(node, len(nodes), 10**9, 10**9, sizes=(200, 4000), deadline=900,
-                                   rate=200, trace=self.trace_path(node)) for node in nodes]
-        self.writers = [cluster.popen(node, "python3", "-c", WRITER, self.directory(node), "/run/stop")
+                                   rate=200, trace=self.trace_path(node), own_share=True) for node in nodes]
+        self.writers = [cluster.popen(node, "python3", "-c", WRITER, self.directory(node), "/run/stop", own_share=True)
                         for node in nodes]
+
+        def started():
+            self.assert_running()
+            return all(self.trace_bytes(node) and self.files_written(node) for node in nodes)
+        harness.wait_for("the start of the programs", started, 120)
         self.wait_progress()
 
     def trace_path(self, node):
@@ -47,26 +53,34 @@ class Traffic:
     def directory(self, node):
         return "%s/from%d" % (files.MOUNT, node)
 
-    def trace(self, node):
+    def trace_bytes(self, node):
+        return os.path.getsize(self.trace_path(node)) if os.path.exists(self.trace_path(node)) else 0
+
+    def trace(self, node, offset=0):
+        """Its whole lines from there on."""
         if not os.path.exists(self.trace_path(node)):
             return []
         with open(self.trace_path(node)) as file:
-            return file.read().split("\n")[:-1]
+            file.seek(offset)
+            return file.read().split("\n")[bool(offset):-1]
 
     def files_written(self, node):
         return len(self.cluster.run(node, "ls", self.directory(node), check=False).split())
 
+    def assert_running(self):
+        for child in self.loads + self.writers:
+            self.test.assertIsNone(child.poll(), child.poll() is not None and child.stdout.read())
+
     def wait_progress(self):
         """Until every node has received new messages of every node, and has written new files."""
         nodes = self.cluster.nodes()
-        before = {node: (len(self.trace(node)), self.files_written(node)) for node in nodes}
+        before = {node: (self.trace_bytes(node), self.files_written(node)) for node in nodes}
 
         def moved():
-            for child in self.loads + self.writers:
-                self.test.assertIsNone(child.poll(), child.poll() is not None and child.stdout.read())
-            return all({int(line.split()[0]) for line in self.trace(node)[messages:]} == set(nodes)
+            self.assert_running()
+            return all({int(line.split()[0]) for line in self.trace(node, offset)} == set(nodes)
                        and self.files_written(node) > written + 1
-                       for node, (messages, written) in before.items())
+                       for node, (offset, written) in before.items())
         harness.wait_for("new messages and files on every node", moved, 15)
 
     def finish(self):
@@ -81,5 +95,4 @@ class Traffic:
             self.cluster.end(node, "cpg_load")
         for writer, written in zip(nodes, harness.finish(self.writers, 30)):
             for node in nodes:
-                found = self.cluster.run(node, "python3", "-c", READER, self.directory(writer))
-                self.test.assertEqual(found, written, "files of node %d on node %d" % (writer, node))
+                assert_written(self.test, self.cluster, node, self.directory(writer), int(written))

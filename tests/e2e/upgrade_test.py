@@ -10,7 +10,7 @@ import harness
 import proxmox_lab
 import slow_disk_lab
 from slow_disk_lab import FOR_EVER, FROM_MEMORY
-from traffic import READER, WRITER
+from traffic import WRITER, assert_written
 
 NODES = (1, 2, 3)
 VERSIONED = "config_version: 1"  # only with that do the nodes compare their corosync.conf
@@ -138,7 +138,7 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
             written, = harness.finish([writer], 30)
             self.lab.run(node, "rm", "/run/stop")
             for reader in NODES:
-                self.assertEqual(self.lab.run(reader, "python3", "-c", READER, directory), written)
+                assert_written(self, self.lab, reader, directory, int(written))
 
     def test_with_files_follow_quorum(self):
         self.upgrade((3, 1, 2), transport="knet", quorum="files_follow_quorum: yes")
