@@ -31,6 +31,10 @@ class Stall(slow_disk_lab.SlowDiskTest):
                     self.start(node)
                 self.assert_all_writes_stay()
         self.assertEqual(self.shell(1, "stat -c %a " + BACKLOG), "600\n")
+        self.syncs_take(0, *ALL)
+        self.writes_go_on(ALL)
+        for node in ALL:  # from memory, each further write would begin a new backlog
+            self.lab.end(node, "python3")
         self.end_stall(*ALL)
         self.assert_all_writes_stay()
 
