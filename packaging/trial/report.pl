@@ -8,6 +8,7 @@ use List::Util qw(any first max min sum0 uniq);
 use POSIX ();
 
 my $MOMENT = 30;       # seconds; events that are closer belong together
+my $NOTICED = 5;       # seconds after a pause within which the drop that it has caused is logged
 my $ROWS = 40;
 my $HA_RESETS = 60;    # seconds without a write
 my $SHUTDOWN = 300;    # seconds; a shutdown that begins this near to the end of a node's part has caused it
@@ -206,9 +207,11 @@ sub print_reboots {
     my @rebooted = sort { $a->{last} <=> $b->{last} } grep { $_->{rebooted} } @nodes;
     printf "Node %d was rebooted or shut down on %s, which ended its part%s.\n", $_->{HOST}[0], day_and_time($_->{last}),
         $_->{'WHOLE alone'} ? '' : ' and the drill. Start the trial again' for @rebooted;
-    my $last = first { too_few_are_left($_->{last}) } grep { $_->{WATCH} } @rebooted or return;
-    printf "From %s on, too few nodes were left for quorum, so no more writes were tested. "
-        . "To go on, stop the trial and start another.\n", day_and_time($last->{last});
+    for my $time (map { $_->{last} } grep { $_->{WATCH} } @rebooted) {
+        my $what = too_few_are_left($time) ? 'too few nodes were left for quorum, so no more writes were tested'
+            : 1 == grep({ !has_left($_, $time) } @ids) ? 'one node was alone, so no ring was tested' : next;
+        return printf "From %s on, %s. To go on, stop the trial and start another.\n", day_and_time($time), $what;
+    }
 }
 
 sub print_dead_links {
@@ -220,7 +223,11 @@ sub print_dead_links {
 # but only if corosync has ridden that out, and the trial had all its links.
 sub stall_in {
     my ($moment) = @_;
-    my @pauses = grep { $_->[3] eq 'paused' } @$moment;
+    my @losses = map { $_->[1] } grep { "@$_[2, 3]" =~ /^trial (dropped|inquorate)/ } @$moment;
+    my @pauses = grep {
+        my (undef, $from, undef, $kind, $seconds) = @$_;
+        $kind eq 'paused' && $seconds && any { $_ >= $from && $_ <= $from + $seconds + $NOTICED } @losses;
+    } @$moment;
     my @silences = !$beside || (any { $_->[3] eq 'down' } @$moment) ? ()
         : grep { $_->[3] eq 'silent' && $_->[1] >= $moment->[0][1] - $MOMENT && $_->[1] <= $moment->[-1][1] } @events;
     return max 0, map { $_->[4] // 0 } @pauses, @silences;

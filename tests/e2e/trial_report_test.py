@@ -168,6 +168,11 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
                 self.leave(node, seconds)
                 self.assertRegex(self.report(0), rows + r"\n.*Raise token to 6400")
 
+    def test_a_later_pause_explains_no_drop(self):
+        self.drop_node_2()
+        self.add(1, event("@7 EVENT paused 5 1", 65025))
+        self.assertIn("No pause explains that", self.report(0))
+
     def test_any_other_way_to_leave_fails(self):
         for shutdown, end in (None, "END"), (3600, "END"), (0, "MUTED"):
             self.setUp()
@@ -185,7 +190,7 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
             self.journals = {node: node_lines(node).replace("1,2,3 2 knet no", ids + " 2 knet yes") for node in (1, 2)}
             self.leave(2, 65000)
             self.add(1, event("@7 EVENT stalled", 65058))
-            self.assertEqual("too few nodes were left" in self.report(status), status == 0)
+            self.assertIn("one node was alone" if status else "too few nodes were left", self.report(status))
 
     def test_a_reboot_during_the_drill(self):
         self.journals[3] = re.sub(r".*(WHOLE alone|WATCH).*\n", "", self.journals[3])
