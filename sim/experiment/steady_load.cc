@@ -32,6 +32,13 @@ void SteadyLoad::start(Instant now) {
     if (workload_.files && workload_.writes_in_flight == 0) {
         plan_next(now, kWrite);
     }
+    // A real cluster has files. A node without any would never write without a majority.
+    SimNode& first = *(*nodes_)[workload_.senders.front()];
+    if (world_.options.files.follows_quorum && first.files() != nullptr && !workload_.runs_ha() &&
+        workload_.writes_per_second == 0 && workload_.writes_in_flight == 0) {
+        first.files()->writer().submit();
+        first.client(kCfsd).poke(now);
+    }
     // The agents take turns. Successive seeds shift them by the golden ratio of a round.
     constexpr Duration kRound = HaService::kRound;
     const std::chrono::milliseconds shift{(world_.options.seed - 1) % 10'000 * 6181};

@@ -43,10 +43,12 @@ class Device(SimulatorTest):
         self.assertEqual(ours["device_votes"], 2)
 
     def test_all_waits_for_a_last_node_that_writes_without_a_majority(self):
-        answer = self.json("partition --nodes 3 --device --all --files-follow-quorum yes")
-        waits = [case["writable_s"] for case in answer["cases"] if case["quorate"] == [[1]]]
-        self.assertNotIn(None, waits)
-        self.assertGreater(max(waits), 10)
+        self.write("corosync.conf", imagined(3).replace("quorum_votes: 1", "quorum_votes: 3", 1))
+        for cluster, least in ("--nodes 3 --device", 10), ("--config corosync.conf", 3):
+            answer = self.json("partition --all --files-follow-quorum yes " + cluster)
+            waits = [case["writable_s"] for case in answer["cases"] if case["quorate"] == [[1]]]
+            self.assertNotIn(None, waits)
+            self.assertGreater(max(waits), least)
 
     def test_a_file_is_edited_as_by_pvecm(self):
         command = "partition --config corosync.conf --split 1 --after 1s --seeds 1"
