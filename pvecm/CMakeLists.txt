@@ -31,7 +31,7 @@ quorate_shell(pvecm_commands
     offline/journal.cc offline/node_check.cc offline/node_steps.cc offline/offline_change.cc
     commands/rename.cc rename/host_refusals.cc rename/mentions.cc rename/node_files.cc rename/refusals.cc
     rename/request.cc rename/step_refusals.cc rename/steps.cc
-    DEPENDS cfs_backup cfs_control reconfig_change reconfig_device_section totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health totemctl_notify)
+    DEPENDS cfs_backup cfs_control reconfig_change reconfig_edit totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health totemctl_notify)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)
 find_package(nlohmann_json REQUIRED)

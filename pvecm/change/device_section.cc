@@ -1,6 +1,6 @@
 #include "pvecm/change/device_section.h"
 
-#include "reconfig/change/device_section.h"
+#include "reconfig/edit/device_section.h"
 #include "totem/config/device.h"
 
 namespace pvecm {
@@ -11,7 +11,7 @@ QnetdAddress qnetd_at(const std::string& host, const totem::config::ClusterConfi
 }
 
 void remove_device_section(ConfigChange& change) {
-    reconfig::change::expect_device_votes(change.editor(), change.config(), 0);
+    reconfig::edit::expect_device_votes(change.editor(), change.config(), 0);
     change.editor().remove_section("quorum.device");
 }
 

@@ -1,6 +1,6 @@
 // Edits of the section quorum.device, and the advice for a device that does not follow the node
 // list by itself. An explicit expected_votes includes the device's votes, and changes with them.
-// The edit of `pvecm qdevice setup` is in reconfig/change/device_section.h.
+// The edit of `pvecm qdevice setup` is in reconfig/edit/device_section.h.
 #pragma once
 
 #include <string>

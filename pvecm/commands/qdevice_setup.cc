@@ -13,7 +13,7 @@
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
 #include "reconfig/change/device_removal.h"
-#include "reconfig/change/device_section.h"
+#include "reconfig/edit/device_section.h"
 #include "totem/config/device.h"
 #include "totem/core/quoting.h"
 
@@ -21,7 +21,7 @@ namespace pvecm {
 
 namespace {
 
-using reconfig::change::device_stays_paused;
+using reconfig::edit::device_stays_paused;
 
 void inform(Context& context, const std::string& text) {
     context.out << "\nINFO: " << text << '\n' << std::flush;
@@ -264,7 +264,7 @@ std::string set_up_device(Context& context, const Values& values) {
     }
     std::string error = why_no_device(values, *cluster, replace);
     if (error.empty()) {
-        reconfig::change::set_device(draft->editor(), draft->config(), values.text("address"));
+        reconfig::edit::set_device(draft->editor(), draft->config(), values.text("address"));
         error = change.plan(*draft, {.request = {.concerns_all = true}}).value_or("");
     }
     error = error.empty() ? install_device(context, values, *cluster, change, setup) : error;

@@ -2,7 +2,3 @@
 quorate_core(reconfig_change change.cc device_removal.cc device_upkeep.cc layout.cc rules.cc forecast.cc sleep.cc DEPENDS votequorum_core)
 # It runs for an administrator.
 target_compile_options(reconfig_change PRIVATE -O1)
-
-# It stands apart because only it reads and edits corosync.conf.
-quorate_shell(reconfig_device_section device_section.cc DEPENDS reconfig_change totem_config)
-target_compile_options(reconfig_device_section PRIVATE -O1)

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "reconfig/change/device_section.h"
+#include "reconfig/edit/device_section.h"
 #include "sim/experiment/omissions.h"
 #include "totem/config/editor.h"
 #include "totem/config/load.h"
@@ -51,13 +51,13 @@ totem::Result<config::ClusterConfig, std::string> config_with_device(const std::
         return totem::Unexpected<std::string>{
             "the file has a quorum device already, which is simulated without this option"};
     }
-    if (reconfig::change::device_stays_paused(*before)) {
+    if (reconfig::edit::device_stays_paused(*before)) {
         return totem::Unexpected<std::string>{
             "the file has a quorum device already, which stays paused while the number of nodes "
             "is odd"};
     }
     config::ConfigEditor editor{text};
-    reconfig::change::set_device(editor, *before, "qnetd");
+    reconfig::edit::set_device(editor, *before, "qnetd");
     const auto edited = editor.text();
     const auto after = edited ? checked_config(*edited) : totem::Unexpected{edited.error()};
     if (!after) {

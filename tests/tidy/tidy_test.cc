@@ -37,6 +37,7 @@ const std::vector<Room>& rooms() {
         {"totem/core", {}, true},
         {"totem/config", {"totem/core", "totem/knet"}, true},
         {"reconfig/change", {"totem/core", "votequorum/core"}, true},
+        {"reconfig/edit", {"totem/config", "reconfig/change"}, true},
         {"totem/knet", {"totem/core"}, true},
         {"totem/link", {"totem/core", "totem/knet"}, true},
         {"reconfig/rejoin", {"totem/core", "totem/config", "totem/group", "votequorum/core"}, true},
@@ -81,14 +82,13 @@ const std::vector<Room>& rooms() {
           "totemctl/notify"}},
         {"pvecm",
          {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
-          "totemctl/engine", "cfs/backup", "cfs/core", "health", "reconfig/change",
+          "totemctl/engine", "cfs/backup", "cfs/core", "health", "reconfig/change", "reconfig/edit",
           "totemctl/health", "totemctl/notify"}},
-        // The simulator runs cores only; sealing is the one shell it borrows, for its sealed
-        // profile.
+        // The simulator runs cores only; it borrows one shell, for its sealed profile.
         {"sim",
          {"totem/core", "totem/link", "totem/group", "totem/client", "totem/config", "totem/api",
           "totem/net", "totem/knet", "votequorum/core", "votequorum/api", "cfs/core",
-          "cfs/core/config", "reconfig/change", "reconfig/rejoin", "health"}},
+          "cfs/core/config", "reconfig/change", "reconfig/edit", "reconfig/rejoin", "health"}},
     };
     return kRooms;
 }

@@ -9,7 +9,7 @@
 #include "totem/config/cluster_config.h"
 #include "totem/config/editor.h"
 
-namespace reconfig::change {
+namespace reconfig::edit {
 
 // Whether the setup only renews the host and the certificates of a paused device.
 [[nodiscard]] bool device_stays_paused(const totem::config::ClusterConfig& config);
@@ -22,4 +22,4 @@ void set_device(totem::config::ConfigEditor& editor, const totem::config::Cluste
 void expect_device_votes(totem::config::ConfigEditor& editor,
                          const totem::config::ClusterConfig& config, std::uint32_t votes);
 
-}  // namespace reconfig::change
+}  // namespace reconfig::edit

@@ -1,15 +1,15 @@
-#include "reconfig/change/device_section.h"
+#include "reconfig/edit/device_section.h"
 
 #include "reconfig/change/device_upkeep.h"
 #include "totem/config/device.h"
 #include "totem/config/quorum_check.h"
 
-namespace reconfig::change {
+namespace reconfig::edit {
 
 bool device_stays_paused(const totem::config::ClusterConfig& config) {
     return has_paused_device(config) &&
            device_kind(config) == totem::config::DeviceKind::kFfsplit &&
-           !device_should_vote(config.nodes.size(), true);
+           !change::device_should_vote(config.nodes.size(), true);
 }
 
 void set_device(totem::config::ConfigEditor& editor, const totem::config::ClusterConfig& config,
@@ -43,4 +43,4 @@ void expect_device_votes(totem::config::ConfigEditor& editor,
     }
 }
 
-}  // namespace reconfig::change
+}  // namespace reconfig::edit
