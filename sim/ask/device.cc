@@ -43,7 +43,7 @@ totem::Result<config::ClusterConfig, std::string> checked_config(const std::stri
 }
 
 totem::Result<config::ClusterConfig, std::string> config_with_device(const std::string& text) {
-    const auto before = checked_config(text);
+    auto before = checked_config(text);
     if (!before) {
         return before;
     }
@@ -59,7 +59,7 @@ totem::Result<config::ClusterConfig, std::string> config_with_device(const std::
     config::ConfigEditor editor{text};
     reconfig::edit::set_device(editor, *before, "qnetd");
     const auto edited = editor.text();
-    const auto after = edited ? checked_config(*edited) : totem::Unexpected{edited.error()};
+    auto after = edited ? checked_config(*edited) : totem::Unexpected{edited.error()};
     if (!after) {
         return totem::Unexpected{"pvecm qdevice setup would be refused: " + after.error()};
     }

@@ -177,33 +177,35 @@ Observation ExperimentRun::run(const RunHooks& hooks) {
     return std::move(observation_);
 }
 
+// Reports a run as the part of the whole that begins at `from`.
+RunHooks part_of(const RunHooks& hooks, double from, double size) {
+    return {.progress = [&hooks, from, size](double share) {
+        if (hooks.progress) {
+            hooks.progress(from + share * size);
+        }
+    }};
+}
+
 }  // namespace
 
 Observation run_experiment(const Experiment& experiment, const RunHooks& hooks) {
     // The model of corosync is the second half of a comparison.
-    const auto part = [&](double from, double size) {
-        return RunHooks{.progress = [&hooks, from, size](double share) {
-            if (hooks.progress) {
-                hooks.progress(from + share * size);
-            }
-        }};
-    };
     const double ours = experiment.compare ? 0.5 : 1;
-    const RunHooks first = part(0, ours);
+    const RunHooks first = part_of(hooks, 0, ours);
     Observation observation = std::make_unique<ExperimentRun>(experiment)->run(first);
     for (const Expectation& expectation : experiment.expectations) {
         observation.expectations.push_back(judge(expectation, experiment, observation));
     }
     if (experiment.compare) {
         observation.peer = std::make_shared<Observation>(
-            run_experiment(peer_of(experiment), part(ours, 1 - ours)));
+            run_experiment(peer_of(experiment), part_of(hooks, ours, 1 - ours)));
         // The model runs the same ring, so this is a bug too, and its figures are cut short.
         if (!observation.violation && observation.peer->violation) {
             observation.violation = observation.peer->violation;
             observation.violation->text.insert(0, "in the model of corosync, ");
         }
     }
-    part(0, 1).progress(1);
+    part_of(hooks, 0, 1).progress(1);
     if (hooks.log) {
         for (const std::string& line : narrate(experiment, observation)) {
             hooks.log(line);
