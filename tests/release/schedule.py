@@ -41,7 +41,8 @@ def run(units: list[Unit], preparations: list[Unit], commit: str, alone: bool = 
     for each in reversed(preparations):
         needed.update(each.needs if each.name in needed else [])
     # timeout sets no limit here. It passes a signal on to the compilers.
-    text = "".join(entry(each, ["timeout", "0", "nice", *each.command], FIXTURES_SETUP=each.name, COST=len(units) + 1)
+    text = "".join(entry(each, ["timeout", "0", "nice", *each.command], FIXTURES_SETUP=each.name,
+                         COST=len(units) + WEIGHT[each.load])
                    for each in preparations if each.name in needed)
     for place, unit in enumerate(sorted(units, key=rank)):
         described = file_of(unit.name, ".json")
