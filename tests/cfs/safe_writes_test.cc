@@ -250,6 +250,18 @@ TEST(SafeWrites, ChangesOfHasConfigurationGiveWayToTheManagerOfAnotherNode) {
     EXPECT_FALSE(site.answer(other));
 }
 
+// While one waits, it holds domain-ha, or the directory in which another program would release it.
+TEST(SafeWrites, LocksGiveWayToTheManagerOfAnotherNode) {
+    for (const char* lock : {"priv/lock/domain-ha", "priv/lock/storage-shared"}) {
+        Proxmox site;
+        site.mkdir(1, kManagerLock, kManager);
+        site.run(26s);
+        site.stall({1, 2, 3});
+        const auto taken = site.mkdir(2, lock);
+        EXPECT_TRUE(site.ends_after(taken, 1s) && site.done(taken)) << lock;
+    }
+}
+
 TEST(SafeWrites, TheLockOfAFencedNodeIsNeverOverdue) {
     Proxmox site;
     EXPECT_TRUE(site.succeeds(site.mkdir(1, kManagerLock, kManager)));

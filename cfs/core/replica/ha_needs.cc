@@ -33,6 +33,12 @@ bool is_below_a_node(std::string_view subject) {
     return path.starts_with("/nodes/") && std::ranges::count(path, '/') > 3;
 }
 
+// A program that changes a file in `ha` holds a lock that the manager needs. One that takes a lock
+// may be taking that one, or holds up its release, which changes the same directory.
+bool can_hold_up_a_distant_manager(std::string_view subject) {
+    return subject.starts_with("/ha/") || names_a_lock(subject);
+}
+
 }  // namespace
 
 void HaNeeds::inherit(const TreeView& tree, std::uint64_t time, Instant now) {
@@ -75,7 +81,6 @@ bool HaNeeds::includes(const Record& record, std::uint32_t process, Instant now)
 }
 
 // The kernel locks a directory while a name in it changes, which holds up this node's services.
-// A program that changes a file in `ha` holds a lock that the manager needs, on whichever node.
 std::optional<totem::Instant> HaNeeds::gives_way_at(const Record& record, Instant since,
                                                     const Turns& turns, Instant now) const {
     const auto overdue =
@@ -83,8 +88,9 @@ std::optional<totem::Instant> HaNeeds::gives_way_at(const Record& record, Instan
     std::optional<Instant> first;
     for (const auto& [lock, service] : services_) {
         const bool held_up =
-            service.node == self_ || (lock == kManagerLock && record.subject.starts_with("/ha/") &&
-                                      turns.synced(service.node));
+            service.node == self_ ||
+            (lock == kManagerLock && can_hold_up_a_distant_manager(record.subject) &&
+             turns.synced(service.node));
         if (held_up && now < service.fed + kWatchdogResets) {
             const auto at = std::clamp<Instant>(since + kBriefWait, service.fed + overdue,
                                                 service.fed + kServiceUrgent);
