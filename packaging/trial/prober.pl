@@ -105,7 +105,8 @@ sub on_new_round {
     my $silence = $at - ($peer->{heard} // $at);
     my $missed = ($number - ($peer->{newest} // $number) - 1) * $interval;
     if (!$peer->{newest} || $peer->{heard} < $awake_since || $missed > $silence + $OVERDUE) {    # this node was absent
-        ($peer->{judged}, $_->{arrived}) = ($number - 1, {}) for values %{$peer->{paths}};
+        # On a quicker link, the next rounds may have come and gone before this node listened.
+        ($peer->{judged}, $_->{arrived}) = ($number + POSIX::ceil(1 / $interval), {}) for values %{$peer->{paths}};
     } elsif ($silence - $missed - $interval >= $OVERDUE) {
         printf "paused %d %.2f\n", $node, $silence - $missed - $interval + $TICK;
     } elsif ($silence >= $OVERDUE) {

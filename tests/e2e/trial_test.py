@@ -28,6 +28,27 @@ while (1) {
     sleep 1;
 }
 """
+# Node 1 starts between the arrival of node 2's first round on a quick link 0 and on a slow link 1.
+LATE_START = r"""
+mount -t tmpfs none /var/tmp; mkdir -p /var/tmp/etc/corosync; ip link set lo up
+printf 'nodeid: %s\nring0_addr: 127.0.0.%s\nring1_addr: 127.0.1.%s\n' 1 1 1 2 2 2 >/var/tmp/etc/corosync/corosync.conf
+probe() { perl -e 'print pack "NnNdd", 7, 2, shift, 0, 0' "$2" >"/dev/udp/127.0.$1.1/15407"; }
+coproc perl "$0" 7 1 15407
+read -r <&"${COPROC[0]}"
+probe 1 1
+read -r <&"${COPROC[0]}"
+for round in {2..60}; do probe 0 "$round"; probe 1 "$round"; done
+grep -m1 '^figures [^ ]* 0:[1-9]' <&"${COPROC[0]}"
+"""
+
+
+@harness.long_only
+class Prober(unittest.TestCase):
+    def test_probes_from_before_its_start_are_not_lost(self):
+        prober = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../packaging/trial/prober.pl")
+        said = subprocess.check_output(["unshare", "-mnpf", "--kill-child", "bash", "-ec", LATE_START, prober],
+                                       text=True, timeout=60)
+        self.assertRegex(said, r" 0:\d+:0:.* 1:\d+:0:")
 
 
 @harness.long_only
