@@ -9,7 +9,7 @@ import subprocess
 import time
 import unittest
 
-from simulator import BUILD, PROGRAM, SOURCE, SimulatorTest, conf, with_device
+from simulator import BUILD, PROGRAM, SOURCE, SimulatorTest, conf, preflight, with_device
 
 SCENARIO = """
 title = "one node is cut off"
@@ -26,13 +26,6 @@ nodes = [1, 2]
 after = "2s"
 within = "%s"
 """
-
-
-def preflight(names, round_trip=0.2, loss=0.0):
-    paths = [{"from": one, "to": other, "address": "10.0.0.%d" % number, "port": 5405, "loss_percent": loss,
-              "round_trip_ms": round_trip, "mtu": 1500, "multicast_loss_percent": 0.0}
-             for one in names for number, other in enumerate(names, 1) if one != other]
-    return {"passed": True, "machines": names, "networks": [{"subnet": "10.0.0.0/24", "paths": paths}], "problems": []}
 
 
 class Partition(SimulatorTest):

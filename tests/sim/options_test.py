@@ -10,8 +10,7 @@ import shlex
 import subprocess
 import unittest
 
-from commands_test import preflight
-from simulator import PROGRAM, SimulatorTest, conf, with_device
+from simulator import PROGRAM, SimulatorTest, conf, preflight, with_device
 
 FFSPLIT = "device {\nmodel: net\nvotes: 1\nnet {\nalgorithm: ffsplit\nhost: 10.0.0.9\ntls: on\n}\n}"
 LMS = "device {\nmodel: net\nnet {\nalgorithm: lms\nhost: 10.0.0.9\ntls: on\n}\n}"

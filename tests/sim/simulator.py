@@ -27,6 +27,13 @@ def with_device(net: str = "", device: str = "") -> str:
                 "net {\nhost: 10.0.0.9\n%s\n}\n}" % (device, net))
 
 
+def preflight(names: list[str], round_trip: float = 0.2, loss: float = 0.0) -> dict[str, Any]:
+    paths = [{"from": one, "to": other, "address": "10.0.0.%d" % number, "port": 5405, "loss_percent": loss,
+              "round_trip_ms": round_trip, "mtu": 1500, "multicast_loss_percent": 0.0}
+             for one in names for number, other in enumerate(names, 1) if one != other]
+    return {"passed": True, "machines": names, "networks": [{"subnet": "10.0.0.0/24", "paths": paths}], "problems": []}
+
+
 class Cost(NamedTuple):
     seconds: float  # of processor time
     megabytes: float  # resident, at most
