@@ -176,6 +176,8 @@ def blocked_port_on_all(t):
 @story(outage=True)
 def too_many_expected_votes(t, version=9):
     t.edit(r"s/votequorum/&\n  expected_votes: 7/", version=version)
+    # Before cfsd's reload, each restarted node would take the old number from the quorate ring.
+    t.lab.wait_members(t.nodes, 90, quorate=False)
     t.restart(t.nodes)
     t.lab.wait_members(t.nodes, 90, quorate=False)
 
