@@ -160,7 +160,9 @@ class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
             found = self.in_mount(node, "find %s -name 'node*' ! -name '*.tmp.*' -exec cat {} +" % folder)
             self.assertEqual(created - set(found.split()), set(), "lost on node %d" % node)
             self.assertGreaterEqual(int(self.read(node, folder + "/sum")), max(sums, default=0))
-        self.in_mount(1, "rm -r " + folder)
+        # A second after a writer was killed, its node shows the temporary file to the others. Nothing else may appear.
+        remove = "rm -r {0} && echo gone || test -z \"$(find {0} -type f ! -name '*.tmp.*')\"".format(folder)
+        wait_for("the removal of " + folder, lambda: self.in_mount(1, remove), 10)
 
     def play(self):
         draw, size = random.Random(harness.seed()), len(self.lab.nodes())
