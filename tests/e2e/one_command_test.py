@@ -35,6 +35,11 @@ nft 'add table ip pve; add chain ip pve input {{ type filter hook input priority
 nft 'add rule ip pve input ip daddr != 10.99.9.0/24 tcp dport 22 drop'
 """
 MANAGER = '{"master_node":"node1","service_status":{"vm:300":{"node":"node%d","running":1,"state":"started"}}}'
+# In front of the program of its name, it halts the first maintainer script whose call matches the pattern.
+HALT = """#!/bin/sh
+case "$DPKG_MAINTSCRIPT_PACKAGE $DPKG_MAINTSCRIPT_NAME $*" in %s) mv $0 /root/halted; sleep infinity;; esac
+exec /usr/bin/${0##*/} "$@"
+"""
 DROP_IN = "/etc/systemd/system/corosync.service.d"
 
 
@@ -180,6 +185,43 @@ class Proxmox(move_cluster.MoveTest):
         self.assertEqual(self.packages(), ["quorate-totemd"] * 3)
         self.assert_ha_runs()
         self.assert_nothing_is_left()
+
+    def cut_the_power_of_node2(self, command, program, pattern):
+        """While dpkg has half of a package. Root's keys are in /etc/pve, so a repeat needs pmxcfs after the boot."""
+        lab = self.lab
+        lab.write(2, "/usr/sbin/" + program, HALT % pattern, "755")
+        child = lab.background(1, "bash", "-c", command + " --yes")
+        wait_for("the script on node2", lambda: lab.shell(2, "rm /root/halted 2>/dev/null && echo halted; true"), 300)
+        self.assertIn("half-installed", lab.shell(2, "dpkg-query -W -f='${Status}'"))
+        lab.reboot(2, power_cut=True)
+        lab.wait_unit(2, "pve-cluster")
+        self.assertIn("connection to node2 was lost", child.communicate(timeout=300)[0])
+
+    def assert_pmxcfs_serves_beside(self, package):
+        self.assertEqual((set(self.packages()), set(self.serving())), ({package}, {"pmxcfs"}))
+        self.wait_pmxcfs(self.lab.nodes(), "yes")
+        self.assertEqual(self.lab.shell(2, "dpkg --verify pve-cluster; ls /usr/bin/pmxcfs*").split(),
+                         ["/usr/bin/pmxcfs"] + ["/usr/bin/pmxcfs.distrib"] * (package == "quorate"))
+        self.assert_nothing_is_left()
+
+    def test_a_move_is_repeated_after_power_cuts_in_the_scripts_of_the_packages(self):
+        self.cluster_of_corosync(3, proxmox=(1, 2, 3))
+        install = self.unpack("quorate")
+        self.cut_the_power_of_node2(install, "systemctl", "corosync?postrm*")
+        for file in "/etc/corosync/corosync.conf", "/usr/bin/pmxcfs", "/usr/bin/pvecm":
+            self.cut_the_power_of_node2(install, "dpkg-divert", "quorate?preinst*" + file)
+        self.move(install)
+        self.assert_pmxcfs_serves_beside("quorate")
+        for file in "/etc/corosync/corosync.conf", "/usr/bin/pvecm", "/usr/bin/pmxcfs":
+            self.cut_the_power_of_node2("quorate-move back", "dpkg-divert", "quorate?postrm*" + file)
+        self.move("quorate-move back")
+        self.assert_pmxcfs_serves_beside("corosync")
+
+    def test_a_move_is_taken_back_after_a_power_cut_in_the_script_of_the_package(self):
+        self.cluster_of_corosync(3, proxmox=(1, 2, 3))
+        self.cut_the_power_of_node2(self.unpack("quorate"), "dpkg-divert", "quorate?preinst*/usr/bin/pvecm")
+        self.move("quorate-move back")
+        self.assert_pmxcfs_serves_beside("corosync")
 
     def test_another_node_fails_during_a_turn_and_a_log_is_full(self):
         lab = self.proxmox_with_ha(3)

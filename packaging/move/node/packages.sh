@@ -121,10 +121,26 @@ purge_quorate() {
     systemctl reset-failed cfsd.service 2>/dev/null || true
 }
 
+# After an interruption, dpkg has to finish what it began. Otherwise apt would remove all that depends on a half-removed
+# package, and could not remove a half-unpacked one.
+finish_dpkg() { # finish_dpkg TARGET
+    local -x DEBIAN_FRONTEND=noninteractive
+    local each name
+    dpkg-query -W -f='${db:Status-Eflag} ${db:Status-Status} ${binary:Package}\n' |
+        sed -n 's/^ok half-installed //p' | xargs -r dpkg --force-depends --remove
+    dpkg --force-confold --configure -a
+    for each in "$1" "$state"/*.deb corosync; do
+        name=corosync
+        [[ $each == corosync ]] || name=$(dpkg-deb --field "$each" Package) || continue
+        [[ $(dpkg-query -W -f='${db:Status-Eflag}' "$name" 2>/dev/null) == reinstreq ]] || continue
+        [[ $each == "$1" ]] || apt_install "$each" --fix-broken --no-remove
+        return
+    done
+}
+
 exchange_package() { # exchange_package TARGET
     local said lost
-    # After an interruption, dpkg and apt first have to finish what they began.
-    DEBIAN_FRONTEND=noninteractive dpkg --force-confold --configure -a &>>"$log"
+    finish_dpkg "$1" &>>"$log"
     if said=$(apt_install "$1" --fix-broken --simulate) && lost=$(lost_packages "$said"); then
         echo "apt would also remove ${lost//$'\n'/, }"
         return 1
