@@ -47,15 +47,16 @@ def removed_with_a_quorum_of_its_own(t):
     t.assertEqual(t.lab.attempt(3, "pvecm", "wait-quorum", "-timeout", "0")[0], 2)
 
 
-@row({3: "rival_config", 1: "rival_config", 2: "rival_config"}, healthy=[])
+@row({3: "rival_config", 1: "rival_config", 2: "rival_config"}, healthy=[], edit="s/secauth: on/secauth: off/")
 def nodes_edited_apart(t):
+    """On an encrypted ring, the difference would end by itself."""
     isolate(t, 3)
     write_alone(t, 3)
     t.lab.pvecm(3, "delnode", "node1", "-yes")
     harness.wait_text("node3's version", lambda: t.lab.succeed(3, "totemctl", "cmap", "totem.config_version"), "= 2")
     t.systemctl(3, "restart", "totemd")  # which ends its override
     t.lab.lab("heal")
-    t.until("the command", 3, lambda: "config apply" in t.text(3))
+    t.until("the command", 3, lambda: "To keep the file of node2, run on node3" in t.text(3))
     for node in t.nodes:
         t.assertNotRegex(t.text(node) + t.lab.attempt(node, "pvecm", "status")[1], "Nothing is heard|pvecm expected")
 
