@@ -361,6 +361,12 @@ class Chaos(changes.ChangeTest):
             within(90, lambda: not self.listed_problems(node))
             self.assertEqual(self.listed_problems(node), [], "on node%d" % node)
 
+    def discard_undone_changes(self):
+        """A change under an override may lose. Its copy is then a problem until it is removed, as the advice says."""
+        for node in self.nodes:
+            if copies := self.lab.shell(node, "rm -fv %s.rival-*" % CONF):
+                self.tell("node%d: %s" % (node, " ".join(copies.split())))
+
     def reset_removed_machines(self):
         for node in MACHINES:
             if node not in self.nodes and (self.read(node, CONF) or self.read(node, JOURNAL)):
@@ -386,6 +392,8 @@ class Chaos(changes.ChangeTest):
         self.check_files()
         self.check_last_change()
         self.reset_removed_machines()
+        if self.overridden:
+            self.discard_undone_changes()
         self.check_problems()
         self.tell("one cluster of %s; %d files acknowledged\n" % (self.nodes, self.acknowledged))
 
