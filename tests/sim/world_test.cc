@@ -1,6 +1,7 @@
 // Whole runs: the same seed is the same run, in every build, and good cores pass.
 #include "sim/world/world.h"
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <fstream>
@@ -225,24 +226,50 @@ TEST(World, WaitsForABacklogThatShrinks) {
     EXPECT_GT(world.now().time_since_epoch(), options.duration);
 }
 
-// R11: what happens does not depend on where the sequence numbers begin.
+sim::Outcome run_before_wrap(sim::Scenario scenario, std::uint32_t before_wrap) {
+    scenario.options.ring.first_seq = 0U - before_wrap;
+    auto outcome = sim::run_scenario(scenario, false);
+    EXPECT_FALSE(outcome.violation) << outcome.violation->evidence;
+    return outcome;
+}
+
+constexpr std::array kBeforeWrap{5U, 300U, 0x7FFFFFFFU};
+
+void expect_the_same_run(const sim::Scenario& scenario) {
+    const auto low = run_before_wrap(scenario, 0);
+    for (const std::uint32_t before_wrap : kBeforeWrap) {
+        const auto high = run_before_wrap(scenario, before_wrap);
+        EXPECT_EQ(high.events, low.events) << before_wrap;
+        EXPECT_EQ(high.datagrams, low.datagrams);
+        EXPECT_EQ(high.deliveries, low.deliveries);
+        EXPECT_EQ(high.rings_installed, low.rings_installed);
+    }
+}
+
+// R11: what happens does not depend on where the sequence numbers begin. A rider leaves out the
+// zero bytes of its number, though, and where bandwidth is limited, its size decides when it
+// arrives. So runs with such a limit are compared without it, and with it on udp, where nothing
+// rides.
 TEST(SequenceWrap, ChangesNothing) {
+    const auto limits_bandwidth = [](const sim::Fault& fault) {
+        return fault.is<sim::fault::Bandwidth, sim::fault::SlowLine>();
+    };
     sim::Request request;
     request.seconds = 30;
     request.timers = sim::Timers::kShort;
+    sim::Request without_riders = request;
+    without_riders.transport = sim::Transport::kUdp;
     for (std::uint64_t seed = 1; seed <= (full() ? 8 : 2); ++seed) {
+        SCOPED_TRACE(seed);
         auto scenario = sim::draw_scenario(request, seed);
-        scenario.options.ring.first_seq = 0;
-        const auto low = sim::run_scenario(scenario, false);
-        for (const std::uint32_t before_wrap : {5U, 300U, 0x7FFFFFFFU}) {
-            scenario.options.ring.first_seq = 0U - before_wrap;
-            const auto high = sim::run_scenario(scenario, false);
-            ASSERT_FALSE(high.violation) << high.violation->evidence;
-            EXPECT_EQ(high.events, low.events) << seed << " " << before_wrap;
-            EXPECT_EQ(high.datagrams, low.datagrams);
-            EXPECT_EQ(high.deliveries, low.deliveries);
-            EXPECT_EQ(high.rings_installed, low.rings_installed);
+        if (std::ranges::any_of(scenario.schedule, limits_bandwidth)) {
+            for (const std::uint32_t before_wrap : kBeforeWrap) {
+                run_before_wrap(scenario, before_wrap);
+            }
+            expect_the_same_run(sim::draw_scenario(without_riders, seed));
+            std::erase_if(scenario.schedule, limits_bandwidth);
         }
+        expect_the_same_run(scenario);
     }
 }
 
