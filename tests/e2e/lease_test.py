@@ -128,7 +128,10 @@ class Full(LeaseTest):
         self.begin_with_files(**KNET)
         for node in self.lab.nodes():
             self.lab.tool(node, "corosync-cmapctl", "-s", "totem.token", "u32", "10000", check=True)
-        self.lab.wait_log(3, "detection time of 10000 ms")
+        for node in self.lab.nodes():
+            self.lab.wait_log(node, "detection time of 10000 ms")
+        self.write(1, "other", "")  # a running timer keeps its end until the token comes again
+        self.spread(1, 2, 3)
         self.pause(3, 4)
         moment = timeline.silence(self.lab, 3)
         for node in (1, 2):
