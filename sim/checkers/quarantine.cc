@@ -93,8 +93,9 @@ void Quarantine::on(const ContactChanged& event) {
         return;
     }
     Node& node = nodes_[count_of(peer - 1)];
-    const bool resumes = event.where.at < node.may_resume_until;
-    if (applies("L21", resumes ? "a suspended quarantine" : nullptr) && (peer & sound_) != 0) {
+    const bool sound = (peer & sound_) != 0;
+    const bool resumes = sound && event.where.at < node.may_resume_until;
+    if (applies("L21", resumes ? "a suspended quarantine" : nullptr) && sound) {
         violate(event.where, "L21",
                 "quarantines " + members_text(peer) + ", whose line has not failed");
     }
@@ -125,9 +126,12 @@ void Quarantine::on(const FileStatus& event) {
     nodes_[event.where.node].in_step = regular ? status.synced.size() : 0;
 }
 
-// A write counts only if it could have come too late.
+// A write counts only if it could have come too late. The callers may lower the tree's limits until
+// none of a node's writes fits, although the replicas order and store each of them.
 void Quarantine::on(const FileAnswered& event) {
-    if (event.refusal != cfs::Refusal::kNone || event.outcome.error != cfs::Errno::kOk) {
+    const cfs::Errno error = event.outcome.error;
+    if (event.refusal != cfs::Refusal::kNone ||
+        (error != cfs::Errno::kOk && error != cfs::Errno::kNoSpace)) {
         return;
     }
     Node& node = nodes_[event.where.node];

@@ -71,6 +71,9 @@ class Lines {
     void write(std::uint32_t node, cfs::Refusal refusal = cfs::Refusal::kNone) {
         tell(FileAnswered{at(node), 0, refusal, {}});
     }
+    void write_with(std::uint32_t node, cfs::Errno error) {
+        tell(FileAnswered{at(node), 0, cfs::Refusal::kNone, {.error = error}});
+    }
     void all_in_step() {
         cfs::Status status;
         status.obstacle = cfs::Obstacle::kNone;
@@ -165,6 +168,19 @@ TEST_F(SickNode, EachOtherNodeWritesAlsoWithASlowDisk) {
     write(0);
     write(1, cfs::Refusal::kNotWritable);
     EXPECT_EQ(verdict(), "");
+    wait(1100ms);
+    EXPECT_EQ(verdict(), "L22");
+}
+
+TEST_F(SickNode, AWriteThatTheTreeHasNoRoomForIsComplete) {
+    wait(44s);
+    write(0);
+    write_with(1, cfs::Errno::kNoSpace);
+    wait(44s);
+    EXPECT_EQ(verdict(), "");
+    write(0);
+    write(1, cfs::Refusal::kDiskFull);
+    write_with(1, cfs::Errno::kExists);
     wait(1100ms);
     EXPECT_EQ(verdict(), "L22");
 }
