@@ -10,11 +10,11 @@ from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parent.parent
 COPIED = ["check", ".ci/lint", ".clang-tidy", "tests/.clang-tidy", ".flake8", ".mypy.ini", "CMakePresets.json",
-          "packaging/need", "packaging/packages.txt"]
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+          "cmake/compiler.cmake", "packaging/need", "packaging/packages.txt"]
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 set(CMAKE_CXX_COMPILER_WORKS ON)
 project(small CXX)
-set(CMAKE_CXX_STANDARD 20)
+include(cmake/compiler.cmake)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 add_library(old totem/old.cc)
 target_include_directories(old PUBLIC ${CMAKE_SOURCE_DIR})

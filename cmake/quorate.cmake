@@ -1,8 +1,5 @@
-# How every target of the project is built: language, warnings, sanitizers, where programs go.
+# How every target of the project is built: warnings, sanitizers, where programs go.
 
-set(CMAKE_CXX_STANDARD 20)
-set(CMAKE_CXX_STANDARD_REQUIRED ON)
-set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON)  # or make compiles a library only after those that it links
@@ -35,9 +32,9 @@ set(CMAKE_JOB_POOL_COMPILE compilers)
 # Off where every file must be compiled by itself, as for clang-tidy and the preset edit.
 option(CMAKE_UNITY_BUILD "Compile files of a room together" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
-# Only with Debian 12's compilers: the new warnings of another must not stop a user's build.
+# Only with the compilers that the tests use: the new warnings of a later one must not stop a user's build.
 set(reference_compiler OFF)
-if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)\\.")
     set(reference_compiler ON)
 endif()
 option(QUORATE_WERROR "Treat the compiler's warnings as errors" ${reference_compiler})
@@ -46,10 +43,6 @@ add_library(quorate_options INTERFACE)
 # Lines for a backtrace, and no more: all that a debugger could show takes a quarter of the compiler's time.
 target_compile_options(quorate_options INTERFACE
     -g1 -Wall -Wextra -Wpedantic -Wconversion -Wshadow $<$<BOOL:${QUORATE_WERROR}>:-Werror>)
-if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^GNU 12\\.")
-    # It sees overlaps in "text" + std::string that are not there (GCC bug 105329).
-    target_compile_options(quorate_options INTERFACE -Wno-restrict)
-endif()
 # A large unit compiles sooner if g++ collects no garbage below 1 GB, but the largest then needs 2.1 GB instead of 1.6.
 cmake_host_system_information(RESULT processors QUERY NUMBER_OF_LOGICAL_CORES)
 math(EXPR memory_each_mb "${memory_mb} / ${processors}")
@@ -67,7 +60,7 @@ target_compile_options(quorate_options INTERFACE -ffile-prefix-map=${CMAKE_SOURC
 if(QUORATE_SANITIZE)
     target_compile_options(quorate_options INTERFACE
         -fsanitize=${QUORATE_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer
-        -Wno-error)  # g++ 12 gives false alarms in instrumented code; the plain build has them as errors
+        -Wno-error)  # g++ gives false alarms in instrumented code; the plain build has them as errors
     target_link_options(quorate_options INTERFACE -fsanitize=${QUORATE_SANITIZE})
 endif()
 
@@ -174,10 +167,7 @@ function(quorate_test name)
         quorate_compile_alone(${CMAKE_SOURCE_DIR}/tests/support/planted_bug.cc)
     endif()
     target_link_libraries(${name} PRIVATE ${ROOM_DEPENDS} quorate_test_options GTest::gtest_main)
-    # g++ 12 sees overflows in std::string and std::vector that are not there (GCC bug 105329 and kin);
-    # the sanitizer runs look for real ones.
-    target_compile_options(${name} PRIVATE
-        "$<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds;-Wno-restrict;-Wno-stringop-overflow;-Wno-subobject-linkage>")
+    target_compile_options(${name} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)
     target_precompile_headers(${name} REUSE_FROM quorate_test_pch)
     # Relative to where tests run, so that every clone of the tree compiles to the same object.
     target_compile_definitions(${name} PRIVATE QUORATE_SOURCE_DIR=".")

@@ -71,6 +71,11 @@ class PlainCMake(unittest.TestCase):
         self.assertRegex(said, "skipped 2: .*namespaces.*\n    cfs_fuse_mount_test e2e_ring\n")
         self.assertRegex(said, "skipped 1: .*missing.*\n    planted_lint\n")
 
+    def test_an_older_compiler_is_refused_with_the_remedy(self):
+        self.stand_in("old", 'exec g++ -U__GNUC__ -D__GNUC__=15 "$@"')
+        said = self.configure("-DCMAKE_CXX_COMPILER=%s/tools/old" % self.build, status=1)
+        self.assertRegex(" ".join(said.split()), r"needs GCC 16 or newer, but \S+/old is GNU 15\..* CXX")
+
     def test_compilers_fit_into_the_memory_that_guests_leave(self):
         (self.build / "meminfo").write_text("MemTotal: 256000000 kB\nMemAvailable: 2000000 kB\n")
         self.stand_in("awk", 'exec %s "$1" %s/meminfo' % (shutil.which("awk"), self.build))

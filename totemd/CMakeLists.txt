@@ -11,10 +11,10 @@ quorate_shell(totem_daemon_lib
     diagnosis_agent.cc state/records_store.cc report/timers_text.cc report/knet_paths.cc start_check.cc
     DEPENDS totem_config totem_core health_core totem_doors totem_group totem_host totem_ipc totem_knet_transport totem_net totem_process reconfig_rejoin totem_seal
         votequorum_core votequorum_doors Boost::headers)
-target_link_libraries(totem_daemon_lib PRIVATE CLI11::CLI11 spdlog::spdlog fmt::fmt)
+target_link_libraries(totem_daemon_lib PRIVATE CLI11::CLI11)
 
 add_executable(totemd main.cc)
-target_link_libraries(totemd PRIVATE totem_daemon_lib quorate_options fmt::fmt)
+target_link_libraries(totemd PRIVATE totem_daemon_lib quorate_options)
 foreach(target totem_daemon_lib totemd)
     target_compile_definitions(${target} PRIVATE QUORATE_VERSION="${PROJECT_VERSION}")
 endforeach()

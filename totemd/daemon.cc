@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <format>
 #include <sys/random.h>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
 
 #include <boost/asio/post.hpp>
-#include <fmt/format.h>
 
 #include "reconfig/rejoin/ring_state.h"
 #include "totem/core/stats.h"
@@ -289,7 +289,7 @@ void Daemon::on_link_change(LinkId link, bool up) {
     const auto& links = configuration_.resolved.links;
     const auto network = std::ranges::find(links, link, &config::ResolvedLink::number);
     say(up ? Severity::kNotice : Severity::kWarning, "TOTEM",
-        fmt::format("The network interface [{}] is now {}.", network->local.to_string(),
+        std::format("The network interface [{}] is now {}.", network->local.to_string(),
                     up ? "up" : "down"));
 }
 
@@ -312,14 +312,14 @@ void Daemon::on_stranger(NodeId node, const net::IpAddress& source) {
     if (node == configuration_.resolved.ring.self) {
         id_watch_.on_claim(source);
         say(Severity::kError, "TOTEM",
-            fmt::format("Another node ({}) uses the id of this node, {}: give each its own nodeid",
+            std::format("Another node ({}) uses the id of this node, {}: give each its own nodeid",
                         who, raw(node)));
     } else {
         const auto& nodes = configuration_.resolved.nodes;
         const bool listed =
             std::ranges::find(nodes, node, &config::ResolvedNode::id) != nodes.end();
         say(Severity::kWarning, "TOTEM",
-            fmt::format("Frames from {} name node {}, which {} in the nodelist: dropped", who,
+            std::format("Frames from {} name node {}, which {} in the nodelist: dropped", who,
                         raw(node), listed ? "has another address" : "is not"));
     }
 }

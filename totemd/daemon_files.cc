@@ -2,12 +2,12 @@
 // configuration anew, log files. Other threads touch them; what hangs is named in the log.
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <boost/asio/post.hpp>
-#include <fmt/format.h>
 
 #include "totem/config/reload.h"
 #include "totem/host/history.h"
@@ -108,11 +108,11 @@ std::optional<Failure> Daemon::open_ring_id() {
     stored_ring_seq_ = memo_->numbers().begin(*stored, static_cast<std::uint64_t>(clock.count()));
     if (*stored == 0) {
         say(Severity::kInfo, "TOTEM",
-            fmt::format("No ring id file in {}: starting from {:x}", directory, stored_ring_seq_));
+            std::format("No ring id file in {}: starting from {:x}", directory, stored_ring_seq_));
     }
     if (!RingNumbers::plausible(*stored)) {
         say(Severity::kWarning, "TOTEM",
-            fmt::format("{} is damaged: it holds ring number {:x}, which no cluster reaches. "
+            std::format("{} is damaged: it holds ring number {:x}, which no cluster reaches. "
                         "Starting from {:x}",
                         file.path(), *stored, stored_ring_seq_));
     }
@@ -179,7 +179,7 @@ std::optional<Failure> Daemon::open_votes() {
     }
     if (*stored > vote_options(configuration_).expected_votes) {
         say(Severity::kNotice, "VOTEQ",
-            fmt::format(
+            std::format(
                 "{} votes were expected once, and are again. If nodes are gone for good, "
                 "delete ev_tracking in the state directory of each node while it is stopped",
                 *stored));
@@ -247,7 +247,7 @@ void Daemon::on_installed(const Installed& installed) {
         start_reload(0);
     } else if (!stack_.fencing_client().empty()) {
         say(Severity::kWarning, "CFG",
-            fmt::format("A part of the new corosync.conf needs a restart, which {0} would take for "
+            std::format("A part of the new corosync.conf needs a restart, which {0} would take for "
                         "a failure. Stop {0} on this node, and then restart corosync",
                         stack_.fencing_client()));
         start_reload(0);
@@ -316,10 +316,10 @@ void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
     }
     const auto& now = configuration_.resolved.nodes;
     for (const std::string& address : addresses_only_in(now, before)) {
-        say(Severity::kNotice, "TOTEM", fmt::format("adding new UDPU member {{{}}}", address));
+        say(Severity::kNotice, "TOTEM", std::format("adding new UDPU member {{{}}}", address));
     }
     for (const std::string& address : addresses_only_in(before, now)) {
-        say(Severity::kNotice, "TOTEM", fmt::format("removing UDPU member {{{}}}", address));
+        say(Severity::kNotice, "TOTEM", std::format("removing UDPU member {{{}}}", address));
     }
 }
 
@@ -331,7 +331,7 @@ void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     for (const config::ResolvedLink& old : before) {
         if (std::ranges::count(links, old.number, &config::ResolvedLink::number) == 0) {
             say(Severity::kNotice, "TOTEM",
-                fmt::format("Removed link number {}", static_cast<unsigned>(old.number)));
+                std::format("Removed link number {}", static_cast<unsigned>(old.number)));
         }
     }
     for (const config::ResolvedLink& network : links) {

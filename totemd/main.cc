@@ -6,6 +6,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <format>
 #include <optional>
 #include <string>
 #include <thread>
@@ -13,8 +14,6 @@
 #include <utility>
 #include <variant>
 #include <vector>
-
-#include <fmt/format.h>
 
 #include "totem/config/misplaced.h"
 #include "totem/core/check.h"
@@ -45,19 +44,19 @@ Failure failure_of(const PidFileProblem& problem, const std::string& path) {
     using Kind = PidFileProblem::Kind;
     switch (problem.kind) {
         case Kind::kOpen:
-            return {fmt::format("Corosync Executive couldn't open lock file {}: {}", path,
+            return {std::format("Corosync Executive couldn't open lock file {}: {}", path,
                                 problem.reason),
                     kExitLock};
         case Kind::kInUse:
             return {"Another Corosync instance is already running.", kExitRunning};
         case Kind::kWrite:
-            return {fmt::format("Corosync Executive couldn't write its pid to {}: {}", path,
+            return {std::format("Corosync Executive couldn't write its pid to {}: {}", path,
                                 problem.reason),
                     kExitLock};
         case Kind::kLock:
             break;
     }
-    return {fmt::format("Corosync Executive couldn't lock {}: {}", path, problem.reason),
+    return {std::format("Corosync Executive couldn't lock {}: {}", path, problem.reason),
             kExitLock};
 }
 
@@ -68,7 +67,7 @@ int say_goodbye(Log& log, int status, int line) {
         process::leave_fatal_errors();
         constexpr int kKilled = 255;  // -1 for whoever knows the line
         log.write(Severity::kError, "MAIN",
-                  fmt::format("Corosync Cluster Engine exiting with status {} at main.cc:{}.",
+                  std::format("Corosync Cluster Engine exiting with status {} at main.cc:{}.",
                               status == kKilled ? -1 : status, line));
     }
     return status;

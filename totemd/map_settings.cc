@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <cstring>
+#include <format>
 #include <map>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include <boost/asio/post.hpp>
-#include <fmt/format.h>
 
 #include "totem/config/abridge.h"
 #include "totem/config/examine.h"
@@ -133,7 +133,7 @@ bool MapSettings::change(const std::string& name, CmapValue* value) {
                                       parts_.running.facts, parts_.running.options);
     if (!verdict.config || !verdict.resolved) {
         parts_.log.write(process::Severity::kError, "CMAP",
-                         fmt::format("Cannot change {}: {}", name, verdict.problems.front().text));
+                         std::format("Cannot change {}: {}", name, verdict.problems.front().text));
         return false;
     }
     for (const config::Warning& warning : abridged(verdict.warnings)) {
@@ -146,7 +146,7 @@ bool MapSettings::change(const std::string& name, CmapValue* value) {
     }
     parts_.log.write(
         process::Severity::kNotice, "CMAP",
-        fmt::format("{} is {} on this node until the next reload", name, text.value_or("unset")));
+        std::format("{} is {} on this node until the next reload", name, text.value_or("unset")));
     move_logs_below(parts_.source.root, verdict.config->logging);
     show({std::move(*verdict.config), std::move(*verdict.resolved)});
     // The request is handled inside a step of the stack, which applying would enter again.

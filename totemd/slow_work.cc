@@ -1,10 +1,9 @@
 #include "totemd/slow_work.h"
 
 #include <algorithm>
+#include <format>
 #include <optional>
 #include <utility>
-
-#include <fmt/format.h>
 
 namespace totem::daemon {
 
@@ -22,7 +21,7 @@ void SlowWork::end(const std::string& what) {
     }
     if (found->second.told) {
         const std::chrono::duration<double> took = Clock::now() - found->second.since;
-        say_(fmt::format("Done after {:.1f} s: {}", took.count(), what));
+        say_(std::format("Done after {:.1f} s: {}", took.count(), what));
     }
     under_way_.erase(found);
     wait();
@@ -52,7 +51,7 @@ void SlowWork::look() {
     for (auto& [what, work] : under_way_) {
         if (!work.told && now - work.since >= kPatience) {
             work.told = true;
-            say_(fmt::format("Not done within {} s, is the {} stuck? Still {}", kPatience.count(),
+            say_(std::format("Not done within {} s, is the {} stuck? Still {}", kPatience.count(),
                              work.suspect, what));
         }
     }

@@ -23,6 +23,7 @@ jobs:
       - name: Update Debian
         run: apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -y dist-upgrade
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/toolchain
       - run: ./check --fast
       - run: ./check --only few-seeds
 
@@ -32,6 +33,7 @@ jobs:
     container: debian:12
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/toolchain
       - run: ./check --only format
       - run: ./check --only lint
         if: ${{ !cancelled() }}
@@ -42,6 +44,7 @@ jobs:
     container: debian:12
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/toolchain
       - name: Build the simulator
         run: |
           packaging/need build
@@ -62,6 +65,7 @@ jobs:
     container: debian:12
     steps:
       - uses: actions/checkout@v5
+      - uses: ./.github/actions/toolchain
       - run: ./check --only searches
       - run: ./check --only long-searches
       - uses: actions/upload-artifact@v4

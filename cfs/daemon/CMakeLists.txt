@@ -12,7 +12,7 @@ quorate_shell(cfs_daemon_lib
     pmxcfs/takeover.cc pmxcfs/takeover_files.cc pmxcfs/pmxcfs_watch.cc pmxcfs/live_export.cc
     alerts/store_alerts.cc alerts/node_directories.cc alerts/disk_name.cc alerts/disk_alerts.cc
     DEPENDS cfs_backup totem_net cfs_api cfs_config cfs_control cfs_core cfs_fuse cfs_history cfs_pmxcfs_guard cfs_store totem_client totem_config health_core totem_host totem_ipc totem_process Threads::Threads)
-target_link_libraries(cfs_daemon_lib PRIVATE CLI11::CLI11 fmt::fmt ${CMAKE_DL_LIBS})
+target_link_libraries(cfs_daemon_lib PRIVATE CLI11::CLI11 ${CMAKE_DL_LIBS})
 target_compile_definitions(cfs_daemon_lib PRIVATE QUORATE_RELEASE="${PROJECT_VERSION}")
 quorate_cold(cfs_daemon_lib
     "asides|catch_up_wait|daemon|first_config|mode|mount_guard|opened_store|options|ring_start|status_|web_access|config/|control/|pmxcfs/takeover|history/history_requests|alerts/store")

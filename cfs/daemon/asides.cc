@@ -4,11 +4,10 @@
 #include <cerrno>
 #include <ctime>
 #include <filesystem>
+#include <format>
 #include <fstream>
 #include <system_error>
 #include <vector>
-
-#include <fmt/format.h>
 
 #include "cfs/store/sqlite_store.h"
 #include "totem/core/quoting.h"
@@ -36,7 +35,7 @@ std::string text_of(const StoreError& error) {
 
 void list(const std::vector<AsideHead>& heads, std::ostream& out) {
     for (const AsideHead& head : heads) {
-        out << fmt::format("{}  {}  {} operations, {} files  {}\n", head.id, local_time(head.time),
+        out << std::format("{}  {}  {} operations, {} files  {}\n", head.id, local_time(head.time),
                            head.operations, head.entries, head.reason);
     }
     if (heads.empty()) {

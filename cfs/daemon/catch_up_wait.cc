@@ -1,6 +1,6 @@
 #include "cfs/daemon/catch_up_wait.h"
 
-#include <fmt/format.h>
+#include <format>
 
 namespace cfs {
 
@@ -21,7 +21,7 @@ bool CatchUpWait::goes_on(Instant now, const Status& status, const ClusterInfo& 
     if (!over_ && now >= began_ + limit) {
         over_ = true;
         warn_(
-            fmt::format("this node has not caught up within {} s; until it has, its files may be "
+            std::format("this node has not caught up within {} s; until it has, its files may be "
                         "older than before the start",
                         limit.count()));
     }

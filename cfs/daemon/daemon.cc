@@ -4,12 +4,11 @@
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
+#include <format>
 #include <sys/mount.h>
 #include <sys/random.h>
 #include <unistd.h>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "cfs/core/config/config_file.h"
 #include "cfs/core/replica/promise_record.h"
@@ -135,7 +134,7 @@ std::optional<Failure> Daemon::open_all() {
     options.started = static_cast<std::uint64_t>(std::time(nullptr));
     options.on_failed = [this](const std::string& path, int error, const std::string& why) {
         say(Severity::kWarning,
-            fmt::format("writing to {} failed: {}{}", json_quoted(line_.mount_path() + path),
+            std::format("writing to {} failed: {}{}", json_quoted(line_.mount_path() + path),
                         std::generic_category().message(error), why.empty() ? "" : "; " + why));
     };
     options.on_ended = [this] { fail(line_.mount_path() + " was unmounted"); };
@@ -206,7 +205,7 @@ void Daemon::serve_files() {
     store_alerts_.files_fetched();
     api_ =
         std::make_unique<ApiThread>(ApiThread::Around{line_, *published_, *mount_, log_}, local_);
-    say(Severity::kNotice, fmt::format("{} is mounted", line_.mount_path()));
+    say(Severity::kNotice, std::format("{} is mounted", line_.mount_path()));
 }
 
 std::optional<Failure> Daemon::lock() {
@@ -216,8 +215,8 @@ std::optional<Failure> Daemon::lock() {
     auto acquired = PidFile::acquire(path);
     if (!acquired) {
         const bool in_use = acquired.error().kind == totem::process::PidFileProblem::Kind::kInUse;
-        return Failure{in_use ? fmt::format("another cfsd serves {} already", line_.mount_path())
-                              : fmt::format("{}: {}", path.string(), acquired.error().reason),
+        return Failure{in_use ? std::format("another cfsd serves {} already", line_.mount_path())
+                              : std::format("{}: {}", path.string(), acquired.error().reason),
                        kExitStart};
     }
     pid_file_ = std::make_unique<PidFile>(std::move(*acquired));
@@ -255,14 +254,14 @@ std::optional<Failure> Daemon::open_store() {
     disk_full_ = opened->store->disk_full();
     opened->store->start();
     if (disk_full_) {
-        say(Severity::kError, fmt::format("the disk of {} ({}) is full: starting read-only",
+        say(Severity::kError, std::format("the disk of {} ({}) is full: starting read-only",
                                           path.string(), disk_name(path)));
     }
     opened_ = std::move(opened->store);
     return_freed_memory();  // loading has freed several megabytes between the files
     const Summary& summary = loaded_->state.tree().summary();
     say(Severity::kNotice,
-        fmt::format("{}: {} files and directories, {} bytes, version {}", path.string(),
+        std::format("{}: {} files and directories, {} bytes, version {}", path.string(),
                     summary.inodes - 1, summary.bytes, loaded_->state.tree().version()));
     return std::nullopt;
 }
@@ -325,7 +324,7 @@ void Daemon::warn_of_dangling_links() {
     const EntryRef nodes = tree.child(kRootInode, "nodes");
     if (nodes && nodes->is_directory() && !tree.child(nodes->inode, line_.node_name())) {
         say(Severity::kWarning,
-            fmt::format("{}/nodes/{} does not exist, so the links local, qemu-server, lxc and "
+            std::format("{}/nodes/{} does not exist, so the links local, qemu-server, lxc and "
                         "openvz lead nowhere. If this host was renamed, see 'Rename a node' in "
                         "Quorate's guide.md; otherwise run pvecm updatecerts",
                         line_.mount_path(), line_.node_name()));
@@ -417,7 +416,7 @@ void Daemon::on_signal(int signal) {
         say(Severity::kNotice, "log reopened");
         return;
     }
-    say(Severity::kNotice, fmt::format("stopping: {}", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
+    say(Severity::kNotice, std::format("stopping: {}", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
     begin_to_stop();
 }
 

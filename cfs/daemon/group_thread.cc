@@ -2,12 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <format>
 #include <poll.h>
 #include <pthread.h>
 #include <unistd.h>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "cfs/core/backlog/disk_wait.h"
 #include "cfs/core/replica/replica_changes.h"
@@ -220,7 +219,7 @@ void GroupThread::on(Instant now, HostConfig::Written& item) {
     if (!item.problem.empty()) {
         say({Severity::kWarning, item.problem});
     } else if (item.replaced) {
-        say({Severity::kNotice, fmt::format("{} was updated to config_version {}",
+        say({Severity::kNotice, std::format("{} was updated to config_version {}",
                                             options_.corosync_conf, item.version)});
     }
 }
@@ -384,7 +383,7 @@ void GroupThread::watch(Instant now, const client::Input& input) {
         transport_.perform(now, action);
     }
     for (const client::Trouble& trouble : watch_effects_.troubles) {
-        tell_of_trouble(now, fmt::format("{} (error {})", trouble.text,
+        tell_of_trouble(now, std::format("{} (error {})", trouble.text,
                                          static_cast<std::uint32_t>(trouble.error)));
     }
     if (watch_effects_.cluster) {
@@ -403,7 +402,7 @@ void GroupThread::on_cluster(Instant now, const client::Cluster& cluster) {
     if (!member_) {
         become_member(now, cluster.self);
     } else if (cluster.self != self_) {
-        options_.on_failure(fmt::format("the id of this node changed from {} to {}", raw(self_),
+        options_.on_failure(std::format("the id of this node changed from {} to {}", raw(self_),
                                         raw(cluster.self)));
         return;
     }
@@ -461,7 +460,7 @@ std::string GroupThread::name_of(NodeId node) const {
             return named->name;
         }
     }
-    return fmt::format("node {}", raw(node));
+    return std::format("node {}", raw(node));
 }
 
 // ---- words --------------------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <fcntl.h>
 #include <filesystem>
+#include <format>
 #include <linux/fs.h>
 #include <string>
 #include <sys/ioctl.h>
@@ -10,8 +11,6 @@
 #include <system_error>
 #include <unistd.h>
 #include <vector>
-
-#include <fmt/format.h>
 
 #include "cfs/fuse/mount_point.h"
 #include "cfs/store/backups.h"
@@ -99,15 +98,15 @@ void guard_mount_point(const CommandLine& line, totem::process::Log& log) {
         const std::string backup = new_backup_path(line.backup_directory(), "stray-files");
         const std::error_code error = move_content(point, backup);
         log.write(Severity::kWarning, "MAIN",
-                  fmt::format("files were written to {} while it was not mounted. {}", point,
-                              error ? fmt::format("They stay hidden below the mount, because they "
+                  std::format("files were written to {} while it was not mounted. {}", point,
+                              error ? std::format("They stay hidden below the mount, because they "
                                                   "cannot be moved to {}: {}",
                                                   backup, error.message())
                                     : "They are now in " + backup));
     }
     if (const auto error = line.root.empty() ? set_immutable(point, true) : std::error_code()) {
         log.write(Severity::kNotice, "MAIN",
-                  fmt::format("{} will accept writes while it is not mounted: chattr +i: {}", point,
+                  std::format("{} will accept writes while it is not mounted: chattr +i: {}", point,
                               error.message()));
     }
 }

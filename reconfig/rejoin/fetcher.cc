@@ -15,11 +15,9 @@ Fetcher::Progress Fetcher::step(Instant now, const Peer* donor) {
         download_.reset();
         return progress;  // the next step chooses among the donors again
     }
-    if (download_ && download_->digest() != file.digest) {
-        download_.reset();
-    }
-    if (!download_) {
+    if (!download_ || download_->digest() != file.digest) {
         if (fetched_at_ && fetched_digest_ == file.digest && now - *fetched_at_ < kFetchAgain) {
+            download_.reset();
             return progress;
         }
         download_.emplace(now, donor->endpoint, file, donor->size);

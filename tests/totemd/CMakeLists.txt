@@ -7,4 +7,4 @@ quorate_test(daemon_parts_test
     released_files_test.cc text_test.cc ring_number_memo_test.cc flight_recorder_test.cc link_config_test.cc
     link_watch_test.cc duplicate_id_watch_test.cc anticipation_test.cc preflight_test.cc fetched_config_test.cc
     client_statistics_test.cc path_statistics_test.cc resource_monitor_test.cc pause_report_test.cc
-    DEPENDS totem_daemon_lib totem_seal totem_net Boost::headers fmt::fmt)
+    DEPENDS totem_daemon_lib totem_seal totem_net Boost::headers)

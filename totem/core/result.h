@@ -1,4 +1,5 @@
-// Result<T, E>: a value or the reason there is none, with std::expected's member names (C++23).
+// Result<T, E>: a value or the reason there is none, with std::expected's member names.
+// Unlike std::expected, it checks each access with TOTEM_CHECK, so a wrong one is never undefined.
 //
 // No exceptions cross a room's border, so every call that can fail for reasons of its caller or of
 // the outside returns one of these. E must differ from T.

@@ -7,9 +7,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <exception>
+#include <format>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "totem/core/check.h"
 #include "totem/process/fatal_error.h"
@@ -47,7 +46,7 @@ void say_last(int signal, Reason reason) {
 
 void on_failed_check(const CheckFailure& failure) {
     say_last(SIGABRT, [&failure] {
-        return fmt::format("{} is false at {}:{}", failure.expression, failure.file, failure.line);
+        return std::format("{} is false at {}:{}", failure.expression, failure.file, failure.line);
     });
 }
 
@@ -57,7 +56,7 @@ std::string reason_to_terminate() {
             std::rethrow_exception(thrown);
         }
     } catch (const std::exception& error) {
-        return fmt::format("uncaught exception: {}", error.what());
+        return std::format("uncaught exception: {}", error.what());
     } catch (...) {
         return "uncaught exception of an unknown type";
     }
@@ -79,7 +78,7 @@ void leave_faults_alone() {
 void on_fault(int signal) {
     leave_faults_alone();
     say_last(signal, [signal] {
-        return fmt::format("killed by signal {} ({})", signal, ::sigdescr_np(signal));
+        return std::format("killed by signal {} ({})", signal, ::sigdescr_np(signal));
     });
     ::raise(signal);  // comes where the fault was, once this has returned
 }

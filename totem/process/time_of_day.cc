@@ -1,19 +1,17 @@
 #include "totem/process/time_of_day.h"
 
 #include <ctime>
-
-#include <fmt/chrono.h>
-#include <fmt/format.h>
+#include <format>
 
 namespace totem::process {
 
 std::string date_and_time(std::chrono::system_clock::time_point when) {
     const auto ms = std::chrono::floor<std::chrono::milliseconds>(when.time_since_epoch());
-    const auto seconds = std::chrono::floor<std::chrono::seconds>(ms);
-    const std::time_t time = seconds.count();
+    const std::time_t time = std::chrono::floor<std::chrono::seconds>(ms).count();
     std::tm local{};
     ::localtime_r(&time, &local);
-    return fmt::format("{:%Y-%m-%d %H:%M:%S}.{:03}", local, (ms - seconds).count());
+    using LocalTime = std::chrono::local_time<std::chrono::milliseconds>;
+    return std::format("{:%F %T}", LocalTime(ms + std::chrono::seconds(local.tm_gmtoff)));
 }
 
 std::string time_of_day(std::chrono::system_clock::time_point when) {

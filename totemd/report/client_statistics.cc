@@ -1,10 +1,9 @@
 #include "totemd/report/client_statistics.h"
 
 #include <array>
+#include <format>
 #include <string>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "totem/api/cmap_door.h"
 
@@ -23,7 +22,7 @@ constexpr std::array<std::string_view, 13> kKeys{
     "recv_retries", "flow_control", "flow_control_count"};
 
 std::string prefix_of(const ipc::ClientCounters& client) {
-    return fmt::format("{}service{}.{}.{:#x}.", kPrefix, static_cast<unsigned>(client.service),
+    return std::format("{}service{}.{}.{:#x}.", kPrefix, static_cast<unsigned>(client.service),
                        client.pid, static_cast<std::uint32_t>(client.connection));
 }
 

@@ -2,10 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <string_view>
 #include <vector>
-
-#include <fmt/format.h>
 
 #include "totem/config/pauses.h"
 #include "totem/group/fencing_clients.h"
@@ -52,7 +51,7 @@ SingleFailures single_failures(const Configuration& configuration) {
         const link::SideQuorum quorum = quorum_without(options, node.id);
         if (quorum == link::SideQuorum::kNone) {
             failures.fatal += failures.fatal.empty() ? "" : " or ";
-            failures.fatal += node.name.empty() ? fmt::format("node {}", raw(node.id)) : node.name;
+            failures.fatal += node.name.empty() ? std::format("node {}", raw(node.id)) : node.name;
         } else if (failures.weakest != link::SideQuorum::kContested) {
             failures.weakest = quorum;
         }
@@ -120,13 +119,13 @@ std::string_view why_totem_timers(const Configuration& configuration, const Assu
 std::string tenths_text(Duration time) {
     constexpr std::chrono::milliseconds kTenth{100};
     const auto tenths = (time + kTenth / 2) / kTenth;
-    return fmt::format("{}.{} s", tenths / 10, tenths % 10);
+    return std::format("{}.{} s", tenths / 10, tenths % 10);
 }
 
 std::string forecast_table(const FailoverTimes& before, const FailoverTimes& after, bool survives,
                            bool ha) {
     const auto line = [](std::string_view name, std::string_view left, std::string_view right) {
-        return fmt::format("{:<32}{:<18} {}\n", name, left, right);
+        return std::format("{:<32}{:<18} {}\n", name, left, right);
     };
     const auto outage = [survives](const FailoverTimes& times) {
         const std::string from =
@@ -163,9 +162,9 @@ std::string failover_forecast(const Configuration& configuration, const AssumedC
     if (!survives) {
         text += nothing + ": quorum needs every node.\n";
     } else if (!reason.empty()) {
-        text += fmt::format("{}: totemd keeps corosync's timers {}.\n", nothing, reason);
+        text += std::format("{}: totemd keeps corosync's timers {}.\n", nothing, reason);
     } else if (after.longest < before.longest) {
-        text += fmt::format("On totemd, writes go on {} sooner after a node has died.\n",
+        text += std::format("On totemd, writes go on {} sooner after a node has died.\n",
                             tenths_text(before.longest - after.longest));
     } else if (!configuration.cluster.quorum.device.model.empty()) {
         text += nothing + " in the worst case: both wait for the quorum device.\n";
@@ -173,10 +172,10 @@ std::string failover_forecast(const Configuration& configuration, const AssumedC
         text += nothing + ": its consensus timeout is very short already.\n";
     }
     if (survives && !failures.fatal.empty()) {
-        text += fmt::format("If {} dies, the others have no quorum on either.\n", failures.fatal);
+        text += std::format("If {} dies, the others have no quorum on either.\n", failures.fatal);
     }
     if (after.pause < before.pause) {
-        text += fmt::format("If your hosts can freeze for more than {}, raise token.\n",
+        text += std::format("If your hosts can freeze for more than {}, raise token.\n",
                             tenths_text(after.pause));
     }
     return text;

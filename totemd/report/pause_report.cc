@@ -1,8 +1,7 @@
 #include "totemd/report/pause_report.h"
 
+#include <format>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "totem/process/time_of_day.h"
 
@@ -18,14 +17,14 @@ std::string PauseReport::on_pause(const Pause& pause) {
     told_ = pause.at;
     longest_ = pause.late;
     const unsigned untold = std::exchange(untold_, 0);
-    return fmt::format(
+    return std::format(
         "totemd main process was not scheduled for {} to {} ms (threshold is {} ms, the deadline "
         "was {}); the token may be lost. Consider token timeout increase.{}",
         std::chrono::floor<Milliseconds>(pause.late).count(),
         std::chrono::ceil<Milliseconds>(pause.most).count(),
         std::chrono::floor<Milliseconds>(pause.allowed).count(),
         process::time_of_day(pause.deadline),
-        untold == 0 ? "" : fmt::format(" Shorter pauses since the last report: {}.", untold));
+        untold == 0 ? "" : std::format(" Shorter pauses since the last report: {}.", untold));
 }
 
 }  // namespace totem::daemon

@@ -2,9 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "totem/core/stats.h"
 #include "totemd/driver.h"
@@ -29,7 +28,7 @@ void RingWatch::look() {
     const Instant late = stats.last_token.value_or(at) + patience_;
     if (late <= at && node_.state() == State::kOperational && told_token_ != stats.orf_token_rx) {
         told_token_ = stats.orf_token_rx;
-        tell_(fmt::format(
+        tell_(std::format(
             "Token has not been received in {} ms",
             std::chrono::duration_cast<std::chrono::milliseconds>(at - *stats.last_token).count()));
     }
@@ -50,10 +49,10 @@ void RingWatch::tell_requests_soon() {
         }
         std::string text = "Retransmit List:";
         for (const std::uint64_t listed : std::exchange(requested_, {})) {
-            text += fmt::format(" {:x}", listed);
+            text += std::format(" {:x}", listed);
         }
         const std::size_t more = std::exchange(unlisted_, 0);
-        tell_(text + (more > 0 ? fmt::format(" and {} more", more) : ""));
+        tell_(text + (more > 0 ? std::format(" and {} more", more) : ""));
     });
 }
 

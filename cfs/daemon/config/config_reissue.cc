@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <ctime>
+#include <format>
 #include <memory>
 #include <span>
 #include <unistd.h>
-
-#include <fmt/format.h>
 
 #include "totem/process/read_file.h"
 
@@ -85,7 +84,7 @@ void ConfigReissue::ask(Instant now, const Status& status) {
 // has replaced the file meanwhile. A shorter text is padded with empty lines, which are then cut.
 void ConfigReissue::write(const Entry& file, const TreeUpdate& update) {
     log_->write(Severity::kNotice, "CFS",
-                fmt::format("{} as config_version {}",
+                std::format("{} as config_version {}",
                             update.from_hosts ? "all members run a newer corosync.conf than the "
                                                 "cluster's: writing it to the tree"
                                               : "an edit of corosync.conf is among the saved "
@@ -104,7 +103,7 @@ void ConfigReissue::write(const Entry& file, const TreeUpdate& update) {
         }
         if (done.outcome.error != Errno::kOk) {
             log_->write(Severity::kError, "CFS",
-                        fmt::format("corosync.conf cannot be written (error {})",
+                        std::format("corosync.conf cannot be written (error {})",
                                     static_cast<int>(done.outcome.error)));
         } else if (padded) {
             files_->submit({.time = time, .change = cut, .author = self}, ignore);

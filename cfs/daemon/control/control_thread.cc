@@ -1,10 +1,9 @@
 #include "cfs/daemon/control/control_thread.h"
 
 #include <algorithm>
+#include <format>
 #include <sys/statvfs.h>
 #include <utility>
-
-#include <fmt/format.h>
 
 #include "cfs/control/clock.h"
 #include "cfs/control/history.h"
@@ -210,7 +209,7 @@ void ControlThread::fail_lost_requests(Instant now) {
             continue;
         }
         socket_.reply(ticket,
-                      error_reply(fmt::format(
+                      error_reply(std::format(
                           "cfsd on {} {}", name_of(request.node),
                           reachable ? "does not answer" : "is stopped, cut off or too old")));
         each = forwarded_.erase(each);
@@ -357,7 +356,7 @@ control::Reply ControlThread::dismiss(Instant now, const std::string& id) {
     store_->post([this, id, result](Store& store) {
         const std::string error = SavedChanges::delete_from(store, id);
         log(error.empty() ? Severity::kNotice : Severity::kError,
-            fmt::format("saved changes {} were {}", id,
+            std::format("saved changes {} were {}", id,
                         error.empty() ? "dismissed" : "not dismissed: " + error));
         result->set_value(error);
     });

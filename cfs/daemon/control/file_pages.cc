@@ -1,11 +1,11 @@
 #include "cfs/daemon/control/file_pages.h"
 
 #include <algorithm>
+#include <format>
 #include <map>
 #include <span>
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
+#include "cfs/backup/tree_stream.h"
 
 namespace cfs {
 
@@ -21,12 +21,8 @@ control::File listed_file(std::string path, const EntryRef& entry) {
         return {std::move(path),  std::string(control::kDirectory), 0, entry->mtime, {},
                 entry->owner_only};
     }
-    return {std::move(path),
-            std::string(control::kRegular),
-            entry->content.size(),
-            entry->mtime,
-            fmt::format("{:016x}", fmt::join(entry->content.digest().words, "")),
-            entry->owner_only};
+    return {std::move(path), std::string(control::kRegular),  entry->content.size(),
+            entry->mtime,    hex_of(entry->content.digest()), entry->owner_only};
 }
 
 // Fills one page of a list.
@@ -74,7 +70,7 @@ std::string saved_set_id(const std::vector<AsideEntry>& entries) {
         const control::File file = listed_file(each.path, each.entry);
         hasher.text(file.path).text(file.type).number(file.size).text(file.digest);
     }
-    return fmt::format("{:010x}", hasher.finish().words[0] >> 24U);
+    return std::format("{:010x}", hasher.finish().words[0] >> 24U);
 }
 
 control::Reply list_page(const TreeView& tree, std::uint64_t offset) {

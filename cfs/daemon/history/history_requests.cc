@@ -6,9 +6,7 @@
 #include <span>
 #include <utility>
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
+#include "cfs/backup/tree_stream.h"
 #include "cfs/control/history.h"
 #include "cfs/core/tree/access.h"
 
@@ -73,8 +71,7 @@ control::FileVersion listed(const TreeView& tree, const StoredVersion& stored,
             .exists = version.after.exists,
             .owner_only = version.after.owner_only,
             .size = version.after.size,
-            .digest =
-                has_digest ? fmt::format("{:016x}", fmt::join(version.after.digest.words, "")) : "",
+            .digest = has_digest ? hex_of(version.after.digest) : "",
             .readable = stored.has_content || live_content(tree, version),
             .previous = follows ? previous->version.number : 0,
             .author = author_of(stored)};
