@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <ranges>
 #include <string>
 
 #include "totem/group/messages.h"
@@ -54,20 +55,20 @@ void Exchange::on_wake(totem::group::Outbox& out) {
 void Exchange::queue_events() {
     const auto& own = journal_->own();
     std::size_t repeats = joined_.empty() ? 0 : kRepeatedOnJoin;
-    for (auto entry = own.rbegin(); entry != own.rend(); ++entry) {
-        const bool is_new = queued_up_to_ >= 0 && entry->id > queued_up_to_;
+    for (const auto& entry : std::views::reverse(own)) {
+        const bool is_new = queued_up_to_ >= 0 && entry.id > queued_up_to_;
         if (!is_new && repeats == 0 && joined_.empty()) {
             break;
         }
-        bool wanted = is_new && is_shared(entry->kind);
-        if (is<Lost>(entry->kind)) {
-            wanted = std::erase(joined_, entry->peer) != 0 || wanted;
-        } else if (is_shared(entry->kind) && repeats > 0) {
+        bool wanted = is_new && is_shared(entry.kind);
+        if (is<Lost>(entry.kind)) {
+            wanted = std::erase(joined_, entry.peer) != 0 || wanted;
+        } else if (is_shared(entry.kind) && repeats > 0) {
             --repeats;
             wanted = true;
         }
         if (wanted) {
-            pending_.insert(entry->id);
+            pending_.insert(entry.id);
         }
     }
     joined_.clear();

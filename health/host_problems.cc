@@ -112,8 +112,11 @@ bool is_faulty(const Facts& facts, const RouteFacts& route) {
 void check_shared_interface(const Facts& facts, NodeId peer, Findings& found) {
     std::map<std::string, std::size_t> networks;  // by interface
     for (const RouteFacts& route : facts.host.routes) {
-        if (route.peer == peer && !route.interface.empty() && ++networks[route.interface] > 1 &&
-            networks[route.interface] == facts.host.interfaces.size()) {
+        if (route.peer != peer || route.interface.empty()) {
+            continue;
+        }
+        const std::size_t sharing = ++networks[route.interface];
+        if (sharing > 1 && sharing == facts.host.interfaces.size()) {
             merge(found, {.cause = Cause::kSharedInterface,
                           .nodes = {facts.self},
                           .others = {peer},

@@ -66,9 +66,8 @@ bool leaves_or_discards(const Step& step) {
     constexpr auto kSigns = std::to_array<std::string_view>(
         {"pvecm leave", "systemctl disable --now corosync", "pvecm conflict dismiss",
          "mktemp -d /var/lib/pve-cluster/old-"});
-    return std::ranges::any_of(kSigns, [&step](std::string_view sign) {
-        return step.command.find(sign) != std::string::npos;
-    });
+    return std::ranges::any_of(
+        kSigns, [&step](std::string_view sign) { return step.command.contains(sign); });
 }
 
 bool is_working_member(const Facts& facts, NodeId node) {

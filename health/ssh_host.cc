@@ -38,7 +38,7 @@ std::string ssh_host(const Facts& facts, NodeId node, const Settings& ring) {
 std::string scp_path(const Facts& facts, NodeId node, const Settings& ring,
                      const std::string& path) {
     const std::string host = ssh_host(facts, node, ring);
-    return "root@" + (host.find(':') == std::string::npos ? host : '[' + host + ']') + ':' + path;
+    return "root@" + (host.contains(':') ? '[' + host + ']' : host) + ':' + path;
 }
 
 }  // namespace health

@@ -34,8 +34,7 @@ std::size_t distance_to(const HelpEntry& entry, std::string_view word) {
         2 * std::min({edit_distance(word, name), edit_distance(word, name.substr(0, space)),
                       edit_distance(word, name.substr(space + 1))});
     const bool mentioned =
-        word.size() > 3 &&
-        (' ' + std::string(entry.summary)).find(' ' + std::string(word)) != std::string::npos;
+        word.size() > 3 && (' ' + std::string(entry.summary)).contains(' ' + std::string(word));
     return mentioned ? std::min<std::size_t>(spelling, 3) : spelling;
 }
 

@@ -63,7 +63,7 @@ bool uses_cfsd(const CommandLine& line) {
         return false;
     }
     const auto unit = process::read_file(line.root + "/etc/systemd/system/pve-cluster.service");
-    return !unit || unit->find("quorate-move to-cfsd removes it") == std::string::npos;
+    return !unit || !unit->contains("quorate-move to-cfsd removes it");
 }
 
 Result<Installed, std::string> install_fetched(const CommandLine& line,

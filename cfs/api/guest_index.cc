@@ -96,13 +96,13 @@ void GuestIndex::rebuild(const TreeView& view) {
     for (const auto& [directory, readable] : directories_) {
         view.visit_children(directory, {}, add);
     }
-    std::sort(guests_.begin(), guests_.end(), has_lower_id);
+    std::ranges::sort(guests_, has_lower_id);
 }
 
 // Removals first: a guest's new file may have a lower inode than its old one.
 void GuestIndex::patch(const TreeView& view, const std::vector<Inode>& changed) {
     const auto place_of = [this](const Guest& guest) {
-        return std::lower_bound(guests_.begin(), guests_.end(), guest, has_lower_id);
+        return std::ranges::lower_bound(guests_, guest, has_lower_id);
     };
     for (const Inode inode : changed) {
         if (const Guest old = as_guest(view_->find(inode)); old.id != 0) {

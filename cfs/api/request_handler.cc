@@ -187,8 +187,7 @@ Reply RequestHandler::get_log(std::string_view payload) {
 
 Reply RequestHandler::verify_token(std::string_view payload) {
     const auto token = final_text(payload, 0);
-    if (!token || token->empty() || token->size() + 1 != payload.size() ||
-        token->find('\n') != std::string_view::npos) {
+    if (!token || token->empty() || token->size() + 1 != payload.size() || token->contains('\n')) {
         return {EINVAL};
     }
     const EntryRef file = backend_->snapshot()->resolve("priv/token.cfg");

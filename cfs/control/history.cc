@@ -34,8 +34,8 @@ bool is_file_of_guest(std::string_view path, std::uint32_t guest) {
 
 // Whether `text` is `name`, or `name` and then one of `separators`.
 bool begins_with_name(std::string_view text, std::string_view name, std::string_view separators) {
-    return text.starts_with(name) && (text.size() == name.size() ||
-                                      separators.find(text[name.size()]) != std::string_view::npos);
+    return text.starts_with(name) &&
+           (text.size() == name.size() || separators.contains(text[name.size()]));
 }
 
 // "ops" and "ops@pve" both name the token "ops@pve!backup", and "pvecm" names "pvecm revert".

@@ -82,7 +82,8 @@ std::error_code move_content(const fs::path& from, const fs::path& to) {
         return cause == ENOSPC || cause == EDQUOT ? std::error_code(cause, std::generic_category())
                                                   : error;
     }
-    set_immutable(from, false);  // if that was needed and fails, the removal does
+    // NOLINTNEXTLINE(bugprone-unused-return-value): if it was needed and fails, the removal does
+    set_immutable(from, false);
     for (auto entry = entries.begin(); entry != entries.end() && !error; ++entry) {
         fs::remove_all(*entry, error);
     }

@@ -24,7 +24,7 @@ class SystemdWatchdog {
   private:
     static std::chrono::microseconds asked_interval() {
         const char* text = std::getenv("WATCHDOG_USEC");  // NOLINT(concurrency-mt-unsafe)
-        // NOLINTNEXTLINE(cert-err34-c)
+        // NOLINTNEXTLINE(cert-err34-c,bugprone-unchecked-string-to-number-conversion)
         return std::chrono::microseconds(text == nullptr ? 0 : std::atoll(text));
     }
 

@@ -145,7 +145,7 @@ void DeferredRequests::run() {
 }
 
 int DeferredRequests::timeout_ms() const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     const std::optional<Instant> deadline = files_.deadline();
     if (!deadline) {
         return -1;
@@ -164,7 +164,7 @@ fuse_entry_param DeferredRequests::entry_reply(const EntryRef& file) const {
 }
 
 std::vector<EntryRef> DeferredRequests::children(Inode directory) const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     return files_.children(directory);
 }
 
@@ -248,7 +248,7 @@ void DeferredRequests::create(fuse_req_t request, Place place, const fuse_file_i
     if (may_be_deferred(info) && wake_ >= 0 && context_.files.defers_files() &&
         !context_.closes_new(request, place)) {
         const auto pid = static_cast<std::uint32_t>(thread_of(request));
-        const std::lock_guard lock(mutex_);
+        const std::scoped_lock lock(mutex_);
         file = files_.create(monotonic_now(), *context_.inodes.view(),
                              {from_kernel(place.parent), place.name, pid, wall_clock()});
         const auto is_gone = [this](const auto& each) { return !files_.find(each.first); };

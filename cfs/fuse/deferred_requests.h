@@ -46,7 +46,7 @@ class DeferredRequests {
     void set_attributes(fuse_req_t request, Inode inode, const WantedAttributes& wanted);
     [[nodiscard]] std::vector<EntryRef> children(Inode directory) const;
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const {
-        const std::lock_guard lock(mutex_);
+        const std::scoped_lock lock(mutex_);
         return files_.broken_invariant();
     }
 

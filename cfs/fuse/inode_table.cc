@@ -16,12 +16,12 @@ struct stat FoundInode::attributes(Ownership ownership) const {
 }
 
 ViewRef InodeTable::view() const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     return view_;
 }
 
 FoundInode InodeTable::find(Inode inode) const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     return find_locked(inode);
 }
 
@@ -45,7 +45,7 @@ FoundInode InodeTable::find_locked(Inode inode) const {
 }
 
 std::string InodeTable::path_of(Inode inode) const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     const auto open = open_.find(inode);
     const bool removed = open != open_.end() && open->second.presence != Presence::kInTree;
     return removed ? open->second.removed.path : view_->path_of(inode);
@@ -54,7 +54,7 @@ std::string InodeTable::path_of(Inode inode) const {
 // ---- open files ---------------------------------------------------------------------------------
 
 FoundInode InodeTable::open(Inode inode, bool reads) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     FoundInode found = find_locked(inode);
     if (found.presence == Presence::kStale) {
         return found;
@@ -70,7 +70,7 @@ FoundInode InodeTable::open(Inode inode, bool reads) {
 }
 
 void InodeTable::close(Inode inode, bool reads) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     close_locked(inode, reads);
 }
 
@@ -89,14 +89,14 @@ void InodeTable::close_locked(Inode inode, bool reads) {
 }
 
 void InodeTable::set_writing(Inode inode, bool writing) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     if (const auto open = open_.find(inode); open != open_.end()) {
         open->second.writing = writing;
     }
 }
 
 void InodeTable::set_unlinked(Inode inode) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     const auto open = open_.find(inode);
     if (open != open_.end() && open->second.presence == Presence::kRemoved) {
         open->second.presence = Presence::kUnlinked;
@@ -105,7 +105,7 @@ void InodeTable::set_unlinked(Inode inode) {
 
 void InodeTable::change_unlinked(Inode inode,
                                  const std::function<Content(const Content&)>& change) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     const auto open = open_.find(inode);
     if (open != open_.end() && open->second.presence == Presence::kUnlinked) {
         EntryRef& entry = open->second.removed.entry;
@@ -116,7 +116,7 @@ void InodeTable::change_unlinked(Inode inode,
 }
 
 std::vector<Inode> InodeTable::open_inodes() const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     std::vector<Inode> all;
     all.reserve(open_.size());
     for (const auto& [inode, file] : open_) {
@@ -128,12 +128,12 @@ std::vector<Inode> InodeTable::open_inodes() const {
 // ---- deferred files -----------------------------------------------------------------------------
 
 void InodeTable::open_deferred(Inode inode) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     open_[inode] = {.descriptors = 1, .presence = Presence::kStale};
 }
 
 void InodeTable::unlink_deferred(const EntryRef& file) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     if (const auto open = open_.find(file->inode); open != open_.end()) {
         open->second.presence = Presence::kUnlinked;
         open->second.removed = {file, permissions(*view_, *file, true)};
@@ -141,7 +141,7 @@ void InodeTable::unlink_deferred(const EntryRef& file) {
 }
 
 void InodeTable::renumber(Inode deferred, Inode stored) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     if (const auto open = open_.find(deferred); open != open_.end() && view_->find(stored)) {
         open->second.renumbered = stored;
         open_[stored].descriptors += 1;
@@ -149,7 +149,7 @@ void InodeTable::renumber(Inode deferred, Inode stored) {
 }
 
 Inode InodeTable::renumbered(Inode inode) const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     const auto open = open_.find(inode);
     return open == open_.end() ? inode : open->second.renumbered.value_or(inode);
 }
@@ -159,7 +159,7 @@ Inode InodeTable::renumbered(Inode inode) const {
 std::vector<Notifier::Forget> InodeTable::publish(ViewRef view, const std::vector<Changed>& changed,
                                                   bool diverged) {
     std::vector<Notifier::Forget> forget;
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     for (const Changed& change : changed) {
         const EntryRef before = view_->find(change.inode);
         const EntryRef after = view->find(change.inode);

@@ -168,7 +168,7 @@ void Submitter::refuse(fuse_req_t request, const Change& change, int error,
 void Submitter::log(const std::string& path, int error, const std::string& why) {
     const auto now = std::chrono::steady_clock::now();
     {
-        const std::lock_guard lock(mutex_);
+        const std::scoped_lock lock(mutex_);
         if (last_logged_ == std::pair{path + why, error} && now < logged_at_ + kLogAgain) {
             return;
         }

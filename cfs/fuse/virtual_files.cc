@@ -14,7 +14,7 @@ namespace cfs {
 // ---- what they show -----------------------------------------------------------------------------
 
 void VirtualFiles::publish(ViewRef view, const std::vector<Changed>& changed) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     versions_.on_published(*view_, *view, changed);
     if (guest_lines_ && !keeps_guest_lines(*view_, *view, changed)) {
         guest_lines_.reset();
@@ -50,7 +50,7 @@ std::string VirtualFiles::text(ViewKind kind) {
         case ViewKind::kVersion: {
             ClusterInfo cluster = files.cluster();
             cluster.status_versions = files.status_versions();
-            const std::lock_guard lock(mutex_);
+            const std::scoped_lock lock(mutex_);
             return version_text(started_, cluster, versions_);
         }
         case ViewKind::kMembers:

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <queue>
+#include <ranges>
 #include <tuple>
 #include <unordered_map>
 #include <utility>
@@ -106,11 +107,11 @@ std::vector<std::uint64_t> select_expired(const std::vector<Kept>& versions,
                                           const Retention& retention, std::uint64_t now) {
     Selection selection;
     std::unordered_map<std::uint64_t, Versions> files;
-    for (auto each = versions.rbegin(); each != versions.rend(); ++each) {
-        if (now > each->since && now - each->since > retention.seconds) {
-            selection.expire(*each);
+    for (const auto& version : std::views::reverse(versions)) {
+        if (now > version.since && now - version.since > retention.seconds) {
+            selection.expire(version);
         } else {
-            files[each->file].push_back(&*each);
+            files[version.file].push_back(&version);
         }
     }
     for (const auto& file : files) {

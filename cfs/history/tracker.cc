@@ -36,9 +36,7 @@ std::uint64_t seconds_between(std::uint64_t a, std::uint64_t b) { return a > b ?
 
 std::string_view name_in(std::string_view path) { return path.substr(path.rfind('/') + 1); }
 std::string_view directory_of(std::string_view path) { return path.substr(0, path.rfind('/')); }
-bool has_part(std::string_view text, std::string_view part) {
-    return text.find(part) != std::string_view::npos;
-}
+bool has_part(std::string_view text, std::string_view part) { return text.contains(part); }
 
 // Whether a new file that is renamed so was made for that purpose. One that becomes "NAME.old", or
 // a guest that moves to another node, was not.

@@ -163,7 +163,8 @@ std::optional<StoreError> create(const std::string& path) {
 // in the log too, and is copied again. Returns sqlite's result code.
 int write_log_again(sqlite3* database) {
     sqlite3_file* log = nullptr;
-    int code = sqlite3_file_control(database, "main", SQLITE_FCNTL_JOURNAL_POINTER, &log);
+    int code = sqlite3_file_control(database, "main", SQLITE_FCNTL_JOURNAL_POINTER,
+                                    static_cast<void*>(&log));
     if (code != SQLITE_OK || log == nullptr || log->pMethods == nullptr) {
         return code;  // SQLITE_OK: there is none
     }
@@ -198,7 +199,8 @@ StoreError store_error(const Database& database, const std::string& path, std::s
 
 bool has_our_header(const Database& database) {
     sqlite3_file* file = nullptr;
-    sqlite3_file_control(database.get(), "main", SQLITE_FCNTL_FILE_POINTER, &file);
+    sqlite3_file_control(database.get(), "main", SQLITE_FCNTL_FILE_POINTER,
+                         static_cast<void*>(&file));
     Header header{};
     return file != nullptr && file->pMethods != nullptr &&
            file->pMethods->xRead(file, header.data(), kHeaderBytes, 0) == SQLITE_OK &&

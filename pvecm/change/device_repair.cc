@@ -126,7 +126,7 @@ class DeviceRepair {
     std::optional<Message> call(RemoteHost& session, const char* step, Message request = {}) {
         request.set("step", step);
         Reply reply = session.call("qdevice", std::move(request), kDeviceStepTimeout);
-        const bool is_old = !reply && reply.error().find("unknown step") != std::string::npos;
+        const bool is_old = !reply && reply.error().contains("unknown step");
         note(reply    ? Error{}
              : is_old ? session.name() + " has an older Quorate. Upgrade it"
                       : reply.error());

@@ -44,7 +44,7 @@ std::optional<std::string> fill_store_directory(const std::filesystem::path& dir
             continue;
         }
         const std::string name = field.substr(kStoreFileField.size());
-        if (name.find('/') != std::string::npos) {
+        if (name.contains('/')) {
             return "the certificate database has a file with a '/' in its name";
         }
         if (auto error = create_file(directory / name, 0600, std::as_bytes(std::span{bytes}))) {

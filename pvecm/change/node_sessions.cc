@@ -117,8 +117,8 @@ Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
         return Unexpected{to_string(resolved.problems.front())};
     }
     ClusterNodes cluster{std::move(*installed), std::move(resolved.config->nodes), {}};
-    std::stable_partition(cluster.nodes.begin(), cluster.nodes.end(),
-                          [&](const auto& node) { return node.id == view->self; });
+    std::ranges::stable_partition(cluster.nodes,
+                                  [&](const auto& node) { return node.id == view->self; });
     for (const config::ResolvedNode& node : cluster.nodes) {
         if (!is_member(*view, node.id)) {
             cluster.offline.push_back(node.id);

@@ -25,7 +25,7 @@ nlohmann::json replica_status(const Context& context) {
 
 bool status_lists(const nlohmann::json& status, const char* field, totem::NodeId node) {
     const auto nodes = status.value(field, nlohmann::json::array());
-    return std::find(nodes.begin(), nodes.end(), raw(node)) != nodes.end();
+    return std::ranges::any_of(nodes, [&](const auto& each) { return each == raw(node); });
 }
 
 std::optional<std::uint64_t> number_at(const MapKeys& keys, const std::string& key) {

@@ -85,6 +85,9 @@ totem::net::FileDescriptor listen_for_migration(const std::string& address, int 
     }
     const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner{found, ::freeaddrinfo};
     totem::net::FileDescriptor socket{::socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+    if (socket.get() < 0) {
+        return {};
+    }
     const int on = 1;
     ::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (::bind(socket.get(), found->ai_addr, found->ai_addrlen) != 0 ||

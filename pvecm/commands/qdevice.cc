@@ -1,6 +1,7 @@
 // `pvecm qdevice remove` and `pvecm qdevice repair`.
 #include <algorithm>
 #include <ostream>
+#include <ranges>
 
 #include "pvecm/change/device_repair.h"
 #include "pvecm/change/device_section.h"
@@ -44,8 +45,8 @@ std::string confirm_others_are_off(Context& context, const Values& values,
 // This node comes last, since its own state shows whether the command has finished.
 std::string on_others_first(NodeSessions& sessions, const Message& request) {
     auto& hosts = sessions.hosts();
-    for (auto node = hosts.rbegin(); node != hosts.rend(); ++node) {
-        if (const Reply done = node->call("qdevice", request); !done) {
+    for (auto& host : std::views::reverse(hosts)) {
+        if (const Reply done = host.call("qdevice", request); !done) {
             return done.error() + "\nRepeat the command to finish it";
         }
     }

@@ -91,7 +91,9 @@ int run_remote(Context& context, const Values& /*values*/) {
     Channel caller(FileDescriptor{::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)},
                    FileDescriptor{::fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0)});
     const FileDescriptor nothing(::open("/dev/null", O_RDONLY | O_CLOEXEC));
-    ::dup2(nothing.get(), STDIN_FILENO);
+    if (nothing.get() >= 0) {
+        ::dup2(nothing.get(), STDIN_FILENO);
+    }
     ::dup2(STDERR_FILENO, STDOUT_FILENO);
     return serve_requests(context, caller);
 }

@@ -36,7 +36,7 @@ std::string write_saved(FileWriter& writer, const std::string& path, const Saved
 
 // Names come from another node. None may lead out of the directory.
 bool stays_inside(const std::string& path) {
-    return path.starts_with('/') && (path + '/').find("/../") == std::string::npos;
+    return path.starts_with('/') && !(path + '/').contains("/../");
 }
 
 // By id, the nodes of the guests whose saved file relates to the current one as `relation` says.

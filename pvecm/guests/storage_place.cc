@@ -76,9 +76,8 @@ Settings settings_that_matter(const Section& storage) {
 
 // Plugins have keys such as "api_host".
 bool names_server(const std::string& key) {
-    return std::ranges::any_of(std::array{"server", "portal", "host"}, [&](const char* word) {
-        return key.find(word) != std::string::npos;
-    });
+    return std::ranges::any_of(std::array{"server", "portal", "host"},
+                               [&](const char* word) { return key.contains(word); });
 }
 
 // All but the server. Of an unknown type, every setting counts except the mount point.

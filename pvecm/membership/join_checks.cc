@@ -255,7 +255,7 @@ Problems network_problems(RemoteHost& member, std::uint32_t member_id,
     for (std::size_t i = 0; i < config.links.size(); ++i) {
         const auto& link = config.links[i];
         const auto network = static_cast<unsigned>(link.number);
-        if (there->text("silent").find(std::to_string(network)) != std::string::npos) {
+        if (there->text("silent").contains(std::to_string(network))) {
             problems.push_back(blocked_path(link, link.local, peer->addresses[i]));
         }
         if (std::ranges::count(*here, network) != 0) {

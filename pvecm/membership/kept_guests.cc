@@ -35,8 +35,8 @@ guests::Plan plan_on_host(Context& context, guests::Sides sides, const guests::A
 Error put_shared_files(const GuestTransfer& transfer, const guests::Files& files,
                        ClusterLock lock) {
     std::vector<std::pair<std::string, std::string>> ordered(files.begin(), files.end());
-    std::stable_partition(ordered.begin(), ordered.end(),
-                          [](const auto& file) { return file.first != guests::kStorageFile; });
+    std::ranges::stable_partition(
+        ordered, [](const auto& file) { return file.first != guests::kStorageFile; });
     for (const auto& [path, text] : ordered) {
         if (Error error =
                 lock.renew() ? transfer.put_file(path, text) : "the lock of storage.cfg was lost") {

@@ -96,7 +96,7 @@ std::uint64_t highest_version_in(const std::string& text) {
     std::uint64_t highest = 0;
     std::istringstream lines{text};
     for (std::string line; std::getline(lines, line);) {
-        const auto alone = line.find("config_version") == std::string::npos
+        const auto alone = !line.contains("config_version")
                                ? std::nullopt
                                : config::parse("totem {\n" + line + "\n}\n", "").draft;
         highest = std::max<std::uint64_t>(highest, alone ? alone->totem.config_version : 0);

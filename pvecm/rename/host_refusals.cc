@@ -30,7 +30,7 @@ void add_running_machines(const Context& context, guests::Lines& ids) {
         }
         const guests::Lines pid = guests::split(text_or_empty(at->path()), " \n");
         if (!pid.empty() && text_or_empty(context.root + "/proc/" + pid.front() + "/cmdline")
-                                    .find("/qemu-server/" + id + ".pid") != std::string::npos) {
+                                .contains("/qemu-server/" + id + ".pid")) {
             ids.push_back(id);
         }
     }

@@ -5,6 +5,7 @@
 #include <cctype>
 #include <initializer_list>
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 #include "pvecm/guests/text.h"
 
@@ -308,8 +309,8 @@ totem::Result<Matches, std::string> matches_in(const Place& place, std::string_v
 
 std::string with_new_name(std::string text, const Matches& matches, std::string_view from,
                           std::string_view to) {
-    std::for_each(matches.rbegin(), matches.rend(),
-                  [&](const Match& match) { text.replace(match.offset, from.size(), to); });
+    std::ranges::for_each(std::views::reverse(matches),
+                          [&](const Match& match) { text.replace(match.offset, from.size(), to); });
     return text;
 }
 

@@ -110,7 +110,7 @@ class ReadinessSocket {
         std::array<char, 1024> text{};
         for (ssize_t got = 0; (got = ::recv(socket_.get(), text.data(), text.size(), 0)) > 0;) {
             const std::string_view message{text.data(), static_cast<std::size_t>(got)};
-            ready_ = ready_ || message.find("READY=1") != std::string_view::npos;
+            ready_ = ready_ || message.contains("READY=1");
         }
         return ready_;
     }

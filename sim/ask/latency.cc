@@ -3,6 +3,7 @@
 #include <cmath>
 #include <iterator>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -262,7 +263,7 @@ std::vector<report::Plot> sweep_plots(const Sweep& sweep) {
 
 // Of the largest cluster, with the longest token and the least jitter.
 const Cell& cell_at(const Sweep& sweep, std::uint32_t loss_ppm, Duration latency) {
-    return *std::find_if(sweep.cells.rbegin(), sweep.cells.rend(), [&](const Cell& cell) {
+    return *std::ranges::find_if(std::views::reverse(sweep.cells), [&](const Cell& cell) {
         return cell.loss_ppm == loss_ppm && cell.latency == latency &&
                cell.jitter == sweep.cells.front().jitter;
     });

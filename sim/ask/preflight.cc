@@ -162,8 +162,8 @@ Cluster cluster_of(const Measurement& measurement) {
         cluster.nodes[node].name = measurement.machines[node];
     }
     const std::size_t networks = std::min(measurement.networks.size(), kPreflightNetworksMax);
-    for (std::uint8_t link = 1; link < networks; ++link) {
-        cluster.networks.push_back(link);
+    for (std::size_t link = 1; link < networks; ++link) {
+        cluster.networks.push_back(static_cast<std::uint8_t>(link));
     }
     return cluster;
 }

@@ -73,7 +73,7 @@ CLI::Option* add_quantities(CLI::App& command, const std::string& form, std::vec
     const auto set = [&target, name, parse](const std::string& list) {
         std::istringstream in(list + ',');
         // "0,5%" may mean a half.
-        if (list.starts_with("0,") || in.str().find(",0,") != std::string::npos) {
+        if (list.starts_with("0,") || in.str().contains(",0,")) {
             throw CLI::ValidationError(name + ' ' + list,
                                        "give each value its unit, and write decimals with a point");
         }

@@ -134,7 +134,7 @@ std::vector<std::uint64_t> rings_of(const Observation& seen, std::uint32_t node)
     for (const NodeState& state : seen.nodes[node]) {
         rings.push_back(state.ring);
     }
-    rings.erase(std::unique(rings.begin(), rings.end()), rings.end());
+    rings.erase(std::ranges::unique(rings).begin(), rings.end());
     return rings;
 }
 

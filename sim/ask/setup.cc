@@ -96,7 +96,7 @@ std::optional<std::string> assign_sites(Cluster& cluster, const std::string& tex
     for (const std::string& site : pieces(text, '/')) {
         const std::vector<std::string> halves = pieces(site, '=');
         const std::string name = halves.size() > 1 ? halves.front() : site_letter(names.size());
-        if (halves.size() > 2 || name.empty() || name.find(',') != std::string::npos) {
+        if (halves.size() > 2 || name.empty() || name.contains(',')) {
             return "write it like east=1,2,3/west=4,5";
         }
         if (std::ranges::count(names, name) > 0 || find_nodes(cluster, name)) {

@@ -47,7 +47,7 @@ void StatusValues::on(const StatusEvent& event) {
             return;
         case StatusEvent::Kind::kLogged:
             logged_bytes_ += event.data.size() + 100;
-            if (event.store->log.text(1, {}).find('"' + written.data + '"') == std::string::npos) {
+            if (!event.store->log.text(1, {}).contains('"' + written.data + '"')) {
                 violate(event.where, "S16", "a new log entry is not the newest of its node");
             }
             node.logged.push_back(std::move(written));
@@ -128,7 +128,7 @@ void StatusValues::check_metrics_and_log(const Where& where, std::uint32_t owner
     const std::string metrics = store.metrics.text(where.at);
     for (const auto& [key, sample] : nodes_[owner].metrics) {
         const bool current = sample.at <= due && where.at - sample.at < cfs::kMetricLifetime;
-        if (current && metrics.find(key + ":" + sample.data + "\n") == std::string::npos) {
+        if (current && !metrics.contains(key + ":" + sample.data + "\n")) {
             violate(where, "S16", "it lacks the newest sample of " + key_of_node(key, owner));
         }
     }
@@ -137,7 +137,7 @@ void StatusValues::check_metrics_and_log(const Where& where, std::uint32_t owner
     }
     const std::string log = whole_log(store);
     for (const Written& entry : nodes_[owner].logged) {
-        if (entry.at <= due && log.find('"' + entry.data + '"') == std::string::npos) {
+        if (entry.at <= due && !log.contains('"' + entry.data + '"')) {
             violate(where, "S16",
                     "it lacks the log entry " + key_of_node(shown_value(entry.data), owner));
         }

@@ -101,7 +101,7 @@ std::string known_names(const Cluster& cluster) {
 
 NodeList Cluster::everybody() const {
     NodeList all(nodes.size());
-    std::iota(all.begin(), all.end(), 0U);
+    std::ranges::iota(all, 0U);
     return all;
 }
 

@@ -82,7 +82,7 @@ Cluster listed_nodes(const TomlTable& root) {
             ? named_nodes(root, *nodes)
             : default_cluster(root.count("nodes", 1, kExperimentNodesMax).value_or(1));
     cluster.networks.resize(root.count("networks", 1, kNetworksMax).value_or(1));
-    std::iota(cluster.networks.begin(), cluster.networks.end(), std::uint8_t{0});
+    std::ranges::iota(cluster.networks, std::uint8_t{0});
     return cluster;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
+#include <ranges>
 #include <utility>
 
 #include "sim/experiment/setup.h"
@@ -110,9 +111,8 @@ ExpectationResult Judge::reaches_state() const {
             return {.detail = cluster_->nodes[node].name + " " + instead(states.back()) + " at " +
                               duration_text(until_)};
         }
-        const auto last_miss =
-            std::find_if(states.rbegin(), states.rend(),
-                         [this](const NodeState& state) { return !holds(state); });
+        const auto last_miss = std::ranges::find_if(
+            std::views::reverse(states), [this](const NodeState& state) { return !holds(state); });
         if (last_miss != states.rend()) {
             took = std::max(took, std::prev(last_miss)->at - expectation_->from);
         }

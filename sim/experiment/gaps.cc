@@ -121,6 +121,7 @@ Standing standing_of(const Gap& one, const Gap& other) {
 
 std::vector<Gap> gaps_of(const Experiment& experiment, const Observation& seen) {
     std::vector<Gap> gaps;
+    gaps.reserve(seen.ha_writes.size());
     for (std::uint32_t node = 0; node < seen.ha_writes.size(); ++node) {
         gaps.push_back(gap_of(experiment, seen, node));
     }

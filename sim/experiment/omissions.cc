@@ -43,8 +43,7 @@ bool is_left_out(const config::Key& key, const config::ClusterConfig& file) {
     }
     const std::string word = name.substr(name.rfind('.') + 1).insert(0, 1, ' ') + ' ';
     return (name.starts_with("totem.") || name.starts_with("quorum.")) &&
-           kSimulated.find(word) == std::string_view::npos &&
-           kImmaterial.find(word) == std::string_view::npos;
+           !kSimulated.contains(word) && !kImmaterial.contains(word);
 }
 
 void add_algorithm_notes(const config::ClusterConfig& file, std::vector<std::string>& notes) {
@@ -82,7 +81,7 @@ std::vector<std::string> omissions(const config::LoadResult& loaded) {
     std::vector<std::string> notes;
     std::vector<std::uint32_t> told;
     for (const config::Warning& warning : loaded.warnings) {
-        if (warning.text.find("no effect") != std::string::npos) {
+        if (warning.text.contains("no effect")) {
             notes.push_back("Line " + std::to_string(warning.line) + ": " + warning.text + '.');
             told.push_back(warning.line);
         }

@@ -27,6 +27,7 @@ class SteadyLoad {
     // The first node that is in the cluster from the start.
     [[nodiscard]] std::uint32_t manager() const;
 
+    // NOLINTNEXTLINE(cppcoreguidelines-use-enum-class): they are numbers in an event
     enum Kind : std::uint32_t { kMessage, kWrite };
 
     void plan_next(Instant now, Kind kind);

@@ -246,7 +246,7 @@ Incident read_incident(const TomlTable& table, const Experiment& experiment) {
                       .network = ends.network,
                       .every = table.quantity("every", parse_duration),
                       .until = table.quantity("until", parse_duration)};
-    if (form->keys.find("nodes") != std::string_view::npos) {
+    if (form->keys.contains("nodes")) {
         table.require("nodes", "[1, 2]");
         incident.nodes = read_node_list(table, "nodes", experiment.cluster);
     }

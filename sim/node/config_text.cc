@@ -53,9 +53,9 @@ ClusterConfig config_in(const std::string& text, const Options& options) {
             config.own_votes.give(node.nodeid - 1, node.own_votes.value_or(1));
         }
     }
-    config.rival = text.find(kRivalMark) != std::string::npos;
-    config.device_removed = text.find(kNoDeviceMark) != std::string::npos;
-    config.device_paused = text.find(kPausedMark) != std::string::npos;
+    config.rival = text.contains(kRivalMark);
+    config.device_removed = text.contains(kNoDeviceMark);
+    config.device_paused = text.contains(kPausedMark);
     config.device_votes = config.device_removed ? 0 : config.device_votes;
     if (text.starts_with(kEditMark)) {
         const std::string_view rest = std::string_view(text).substr(kEditMark.size());

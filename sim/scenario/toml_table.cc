@@ -74,9 +74,8 @@ std::string shown(const TomlValue& value) {
 }
 
 bool among(std::string_view word, std::string_view words) {
-    return word.find(',') == std::string_view::npos &&
-           (", " + std::string(words) + ",").find(", " + std::string(word) + ",") !=
-               std::string::npos;
+    return !word.contains(',') &&
+           (", " + std::string(words) + ",").contains(", " + std::string(word) + ",");
 }
 
 // The number of the first line with too many dots outside of a comment line; 0 if there is none.
@@ -128,7 +127,7 @@ TomlFile::TomlFile(std::string path) : path_(std::move(path)) {
     for (std::uint32_t number = 0; number < line; ++number) {
         std::getline(lines, source.text);
     }
-    const bool assigns = source.text.find('=') != std::string::npos;
+    const bool assigns = source.text.contains('=');
     fail(line, shown(source) + ": " + std::string(parsed.error().description()) +
                    (assigns ? " (words and values with units need quotes, as in \"8ms\")" : ""));
 }
@@ -253,6 +252,7 @@ std::vector<TomlTable> TomlTable::tables(std::string_view key) const {
         return {};
     }
     std::vector<TomlTable> all;
+    all.reserve(value->items.size());
     for (const TomlValue& item : value->items) {
         all.emplace_back(*file_, item, prefix);
     }

@@ -37,7 +37,7 @@ class Churner {
         }
         auto wish = std::make_shared<FileWish>();
         wish->change = cfs::Unlink{cfs::kRootInode, "none"};
-        const FileCallers::Act act{0, next_ticket(), wish};
+        FileCallers::Act act{0, next_ticket(), wish};
         --left_;
         volley_ -= volley_ != 0 ? 1 : 0;
         ++in_flight_;

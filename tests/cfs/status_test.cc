@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cstdint>
 #include <limits>
+#include <ranges>
 #include <string>
 #include <vector>
 
@@ -195,7 +196,8 @@ TEST(ClusterLog, IsBoundedAndDoesNotDependOnTheOrderOfArrival) {
         ASSERT_LE(entries.back().bytes(), kLogEntryBytesMax);
     }
     ClusterLog copy;
-    std::for_each(entries.rbegin(), entries.rend(), [&](const auto& each) { copy.receive(each); });
+    std::ranges::for_each(std::views::reverse(entries),
+                          [&](const auto& each) { copy.receive(each); });
     EXPECT_EQ(copy.text(kAllEntries, ""), origin.text(kAllEntries, ""));
     copy.resend_all();
     copy.receive(entries.back());

@@ -178,16 +178,14 @@ std::string Transcript::saved_paths(std::uint32_t node) {
 
 void Transcript::add(std::uint32_t node, const std::string& text) {
     lines_.push_back({cluster_->now, node == 0 ? std::set<std::uint32_t>{} : std::set{node}, text});
-    stopped_ = stopped_ || (!until_.empty() && text.find(until_) != std::string::npos);
+    stopped_ = stopped_ || (!until_.empty() && text.contains(until_));
 }
 
 // Consecutive lines that differ only in their node become one.
 std::string Transcript::print(Instant since, const std::vector<std::string>& hidden) {
     std::vector<Line> shown;
     for (Line& line : std::exchange(lines_, {})) {
-        const auto occurs = [&line](const std::string& word) {
-            return line.text.find(word) != std::string::npos;
-        };
+        const auto occurs = [&line](const std::string& word) { return line.text.contains(word); };
         if (std::ranges::any_of(hidden, occurs)) {
             continue;
         }

@@ -16,7 +16,7 @@ void print_quorum(quorum_handle_t /*handle*/, std::uint32_t quorate, std::uint64
                   std::uint32_t /*count*/, std::uint32_t* /*members*/) {
     static std::optional<std::uint32_t> last;
     if (std::exchange(last, quorate) != quorate) {
-        std::cout << (quorate != 0 ? "quorate" : "inquorate") << std::endl;
+        std::cout << (quorate != 0 ? "quorate" : "inquorate") << '\n' << std::flush;
     }
 }
 
@@ -48,6 +48,6 @@ int main() {
         return 1;
     }
     quorum_dispatch(quorum, CS_DISPATCH_BLOCKING);
-    std::cout << "disconnected" << std::endl;
+    std::cout << "disconnected" << '\n' << std::flush;
     return 0;
 }

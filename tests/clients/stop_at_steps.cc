@@ -47,6 +47,9 @@ int stop_after(int result, const char* call, const std::string& path) {
     address.sun_family = AF_UNIX;
     std::string_view{socket_path}.copy(&address.sun_path[0], sizeof address.sun_path - 1);
     const int fd = ::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (fd < 0) {
+        std::abort();
+    }
     // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as sockets have it
     if (::connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 &&
         ::send(fd, line.data(), line.size(), MSG_NOSIGNAL) > 0) {

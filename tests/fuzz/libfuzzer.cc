@@ -47,7 +47,7 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
     }
     if (arguments.empty() || !arguments[0].starts_with(kOption)) {
         for (const fuzz::Target& target : fuzz::all_targets()) {
-            std::cout << target.name << std::endl;
+            std::cout << target.name << '\n' << std::flush;
         }
         std::_Exit(arguments.empty() ? 0 : 2);
     }

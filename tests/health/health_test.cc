@@ -139,7 +139,7 @@ TEST(Catalogue, EveryRowIsUniqueAndHasOnlyKnownFields) {
         EXPECT_EQ(std::ranges::count(pattern, '['), std::ranges::count(pattern, '|')) << pattern;
         std::string unknown;
         static_cast<void>(fill(pattern, true, [&](char field) {
-            unknown.append(known.find(field) == std::string_view::npos ? 1 : 0, field);
+            unknown.append(!known.contains(field) ? 1 : 0, field);
             return std::string();
         }));
         return unknown;

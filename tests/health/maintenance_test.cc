@@ -149,7 +149,7 @@ TEST(Maintenance, ALoneNodeSpreadsOrFetchesTheKey) {
 TEST(Maintenance, AFileIsCopiedWhereSshIsAdmitted) {
     Facts facts = half_done(2, kOtherKeys);
     const auto copies_from = [&facts](const std::string& host) {
-        return problems_of(facts).find("scp root@" + host + ":KEY") != std::string::npos;
+        return problems_of(facts).contains("scp root@" + host + ":KEY");
     };
     facts.host.joined = {{address_setting(NodeId{1}) + '0', "ring1"},
                          {address_setting(NodeId{1}) + '1', "admin1"},

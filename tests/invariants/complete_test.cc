@@ -112,8 +112,8 @@ TEST(Invariants, EachHasARowOrAPlantedBug) {
     }
     const Texts texts = invariants_of_the_daemons();
     for (const std::string& text : texts) {
-        const bool has_row = tables.find('"' + text + '"') != std::string::npos ||
-                             tables.find('"' + text + " (") != std::string::npos;
+        const bool has_row =
+            tables.contains('"' + text + '"') || tables.contains('"' + text + " (");
         EXPECT_TRUE(has_row || std::ranges::count(kPlanted, text, &Planted::text) != 0)
             << "no test breaks the invariant '" << text << "'; give it a row in tests/invariants";
     }

@@ -16,6 +16,7 @@ constexpr NodeId kSecond{2};
 constexpr NodeId kThird{3};
 
 // Of epoch 2 and its operation.
+// NOLINTNEXTLINE(cppcoreguidelines-use-enum-class): tests compare and count them
 enum Stage { kIdle, kProposed, kOpen, kReceived, kOrdered, kApplied, kStored, kDurable };
 
 struct Parts {

@@ -119,7 +119,7 @@ TEST_F(PvecmConfigChange, TheChangesAreTheSameIfNoFileHasWhatRuns) {
         for (const std::string& edited : texts) {
             const std::string said = report(edited, edited);
             EXPECT_EQ(said, report(running, edited));
-            EXPECT_EQ(said.find("No setting") != std::string::npos, edited == running);
+            EXPECT_EQ(said.contains("No setting"), edited == running);
         }
     }
 }

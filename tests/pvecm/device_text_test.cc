@@ -61,7 +61,7 @@ struct DeviceText : testing::Test {
 
     bool prints(const std::vector<std::string>& words, const std::string& part, int status = 0) {
         EXPECT_EQ(program.run(words), status) << program.out << program.err;
-        return program.out.find(part) != std::string::npos;
+        return program.out.contains(part);
     }
 
     nlohmann::json json_of(std::vector<std::string> words) {

@@ -18,8 +18,7 @@ class TwoStorages : public KeepGuests {
             return refuses("'b' under another name") ? "refused" : joined(problems());
         }
         const std::string notes = joined(plan().notes);
-        return notes.find("'a' and the cluster's 'b' may be one") != std::string::npos ? "warned"
-                                                                                       : "silent";
+        return notes.contains("'a' and the cluster's 'b' may be one") ? "warned" : "silent";
     }
 };
 

@@ -107,7 +107,7 @@ TEST_F(KeepGuests, OneStorageNameMustMeanOneThing) {
     const auto clashes = [&](const std::string& here, const std::string& there) {
         own["storage.cfg"] = here;
         cluster["storage.cfg"] = there;
-        return joined(problems()).find("means two things") != std::string::npos;
+        return joined(problems()).contains("means two things");
     };
     EXPECT_FALSE(clashes("", "dir: local\n\tpath /var/lib/vz/\n\tcontent iso\n"));
     EXPECT_TRUE(clashes("dir: local\n\tpath /srv\n", ""));

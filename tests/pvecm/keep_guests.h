@@ -30,7 +30,7 @@ class KeepGuests : public testing::Test {
         return pvecm::guests::plan_join({own, part, "new", resolve, addresses}, arrived);
     }
     [[nodiscard]] bool refuses(const std::string& words) const {
-        return joined(plan().problems).find(words) != std::string::npos;
+        return joined(plan().problems).contains(words);
     }
     // Each problem up to its advice.
     [[nodiscard]] Lines problems() const {

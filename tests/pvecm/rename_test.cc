@@ -52,7 +52,7 @@ struct Rename : testing::Test {
         return refusal(words) == "nothing was changed: give -yes to agree\n";
     }
     static bool says(const std::string& text, const std::string& words) {
-        return text.find(words) != std::string::npos;
+        return text.contains(words);
     }
 
     Program program;

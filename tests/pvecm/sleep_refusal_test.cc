@@ -26,7 +26,7 @@ struct SleepRefusal : testing::Test {
         return pvecm::sleep_refusal(context, state).value_or("");
     }
     static bool says(const std::string& text, const std::string& words) {
-        return text.find(words) != std::string::npos;
+        return text.contains(words);
     }
 
     Program program;

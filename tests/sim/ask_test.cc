@@ -250,7 +250,7 @@ TEST(Workers, ResultsComeInOrderAndStopWhenAsked) {
         };
     });
     std::vector<std::uint64_t> expected(500);
-    std::iota(expected.begin(), expected.end(), 0U);
+    std::ranges::iota(expected, 0U);
     EXPECT_EQ(taken, expected);
 }
 

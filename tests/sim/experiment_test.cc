@@ -40,6 +40,7 @@ std::string error_of(const std::string& text) {
 
 sim::Duration median_delivery(const sim::Observation& observation) {
     std::vector<sim::Duration> latencies;
+    latencies.reserve(observation.messages.size());
     for (const sim::MessageSample& sample : observation.messages) {
         latencies.push_back(sample.latency);
     }

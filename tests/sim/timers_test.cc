@@ -46,7 +46,7 @@ TEST(SeedTimers, AFileKeepsItsTimersAndPhases) {
     for (const Timers timers : {Timers::kLegacy, Timers::kShort, Timers::kShipped}) {
         const Scenario scenario = drawn("files", 5, 1, timers);
         const std::string text = format_scenario(scenario);
-        EXPECT_EQ(text.find("timers") == std::string::npos, timers == Timers::kLegacy);
+        EXPECT_EQ(!text.contains("timers"), timers == Timers::kLegacy);
         std::ofstream(path) << text;
         const auto read = load_scenario(path);
         ASSERT_TRUE(read) << read.error();
@@ -77,7 +77,7 @@ int power_cuts(const char* profile, fault::Trap::Moment moment, const FaultKind&
     int cuts = 0;
     world.recorder().set_log(
         [&](const std::string& line) {
-            const bool gone = line.find("totemd is gone") != std::string::npos;
+            const bool gone = line.contains("totemd is gone");
             cuts += gone && world.now() < Instant{options.heal_at} ? 1 : 0;
         },
         false);

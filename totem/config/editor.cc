@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <limits>
+#include <ranges>
 #include <utility>
 
 #include "totem/config/encoding.h"
@@ -69,13 +70,12 @@ bool is_blank(std::string_view line) { return trim(line).empty(); }
 
 // Why the parser would not read the key or the section's name back as it is; empty if it would.
 std::string unwritable(const Item& item) {
-    if (item.name.empty() || !is_legal_key("..." + item.name) ||
-        item.name.find(':') != std::string::npos) {
+    if (item.name.empty() || !is_legal_key("..." + item.name) || item.name.contains(':')) {
         return "'" + item.name + "' is not a valid name in corosync.conf";
     }
     const bool control = std::ranges::any_of(
         item.value, [](char c) { return static_cast<unsigned char>(c) < ' ' && c != '\t'; });
-    if (control || item.value.find('{') != std::string::npos || trim(item.value) != item.value) {
+    if (control || item.value.contains('{') || trim(item.value) != item.value) {
         return "the value of " + item.name +
                " must be one line without '{' that neither begins nor ends with a blank";
     }
@@ -84,7 +84,7 @@ std::string unwritable(const Item& item) {
 
 // The line behind which `item` belongs: a key by its name, a section behind its like.
 std::uint32_t place_for(const Item& parent, const Item& item) {
-    const auto before = std::find_if(parent.items.rbegin(), parent.items.rend(), [&](auto& other) {
+    const auto before = std::ranges::find_if(std::views::reverse(parent.items), [&](auto& other) {
         return item.section ? other.section && other.name == item.name
                             : !other.section && other.name <= item.name;
     });
@@ -100,8 +100,7 @@ std::uint32_t place_for(const Item& parent, const Item& item) {
 }  // namespace
 
 ConfigEditor::ConfigEditor(std::string_view text, std::string_view file_name)
-    : file_name_(file_name),
-      line_end_(text.find("\r\n") == std::string_view::npos ? "\n" : "\r\n") {
+    : file_name_(file_name), line_end_(text.contains("\r\n") ? "\r\n" : "\n") {
     const std::string plain = normalize_text(text);
     for (std::string_view rest = plain; !rest.empty();) {
         const auto end = std::min(rest.find('\n'), rest.size());

@@ -40,7 +40,7 @@ KeyParts key_parts(std::string_view name) {
 // With the type and the checks that its line would get in a file.
 std::optional<Key> parsed_key(const std::string& name, const std::string& value, bool knet,
                               Report& report) {
-    if (value.size() > kLineBytesMax || value.find('\n') != std::string::npos) {
+    if (value.size() > kLineBytesMax || value.contains('\n')) {
         report.problem(Stage::kParser, 0, "the value must be one line of at most 511 bytes");
         return std::nullopt;
     }

@@ -43,7 +43,7 @@ bool asks_for_sealing(const Key& key) {
 }
 
 bool names_provider(const Key& key) {
-    return boost::to_lower_copy(key.text).find("corosync_votequorum") != std::string::npos ||
+    return boost::to_lower_copy(key.text).contains("corosync_votequorum") ||
            resembles(key, "provider");
 }
 

@@ -20,7 +20,7 @@ namespace {
 using AddressBytes = std::array<std::uint8_t, 16>;  // IPv4 takes the first four
 
 std::uint8_t family_of(const std::string& address) {
-    return address.find(':') == std::string::npos ? AF_INET : AF_INET6;
+    return address.contains(':') ? AF_INET6 : AF_INET;
 }
 
 AddressBytes address_bytes(const std::string& address) {

@@ -51,7 +51,7 @@ void Fragmenter::resend(const Datagram& datagram, const DataHeader& header, std:
     const auto pieces = std::span(out).subspan(first);
     const std::uint32_t fraction = resent->times++ * kGoldenStep;
     const auto start = static_cast<std::ptrdiff_t>((fraction * pieces.size()) >> 32U);
-    std::rotate(pieces.begin(), pieces.begin() + start, pieces.end());
+    std::ranges::rotate(pieces, pieces.begin() + start);
 }
 
 void Fragmenter::cut(const Datagram& datagram, std::size_t limit, std::uint32_t id,

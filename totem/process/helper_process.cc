@@ -13,6 +13,7 @@ void run_in_helper_process(const std::function<void()>& work) {
 #ifndef __SANITIZE_THREAD__  // which turns vfork() into fork()
     const pid_t parent = ::getpid();
     // NOLINTBEGIN(clang-analyzer-security.insecureAPI.vfork,clang-analyzer-unix.Vfork): see above
+    // NOLINTNEXTLINE(bugprone-unsafe-functions,cert-msc24-c,cert-msc33-c)
     const pid_t child = ::vfork();
     if (child == 0) {
         ::prctl(PR_SET_PDEATHSIG, SIGKILL);

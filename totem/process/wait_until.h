@@ -9,7 +9,7 @@ namespace totem::process {
 
 // Whether `condition` became true within `timeout`. It is tested at least once.
 template <typename Condition>
-[[nodiscard]] bool wait_until(Condition&& condition, std::chrono::milliseconds timeout) {
+[[nodiscard]] bool wait_until(Condition condition, std::chrono::milliseconds timeout) {
     constexpr std::chrono::milliseconds kLongestPause{50};
     const auto deadline = std::chrono::steady_clock::now() + timeout;
     for (std::chrono::milliseconds pause{1}; !condition();

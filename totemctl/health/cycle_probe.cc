@@ -99,9 +99,9 @@ std::vector<std::string> cycle_in(const std::string& output) {
     std::vector<std::vector<std::string>> cycles;
     std::istringstream lines(output);
     for (std::string line; std::getline(lines, line);) {
-        if (line.find("Found ordering cycle") != std::string::npos) {
+        if (line.contains("Found ordering cycle")) {
             cycles.emplace_back();
-        } else if (cycles.empty() || line.find("Found dependency on") == std::string::npos) {
+        } else if (cycles.empty() || !line.contains("Found dependency on")) {
             continue;
         }
         add_units_of_jobs(line, cycles.back());
@@ -109,7 +109,7 @@ std::vector<std::string> cycle_in(const std::string& output) {
     for (std::vector<std::string>& cycle : cycles) {
         if (std::ranges::any_of(cycle, is_of_daemon)) {
             // systemd may enter the cycle anywhere.
-            std::rotate(cycle.begin(), std::ranges::min_element(cycle), cycle.end());
+            std::ranges::rotate(cycle, std::ranges::min_element(cycle));
             return cycle;
         }
     }

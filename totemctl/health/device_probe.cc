@@ -41,8 +41,8 @@ std::optional<totem::process::Probe::Outcome> device_status_by(const char* progr
         return ::health::Device::kDown;
     }
     // The line is "State:", tabs, and the state of its connection.
-    return status->output.find("\tConnected\n") != std::string::npos ? ::health::Device::kWaiting
-                                                                     : ::health::Device::kNoVote;
+    return status->output.contains("\tConnected\n") ? ::health::Device::kWaiting
+                                                    : ::health::Device::kNoVote;
 }
 
 ::health::Device ask_silent_device() {

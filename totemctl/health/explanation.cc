@@ -14,7 +14,7 @@ namespace {
 
 std::vector<::health::Change> newest_changes(const Snapshot& snapshot, std::size_t count) {
     auto changes = explain_changes(snapshot.facts.records, count);
-    std::reverse(changes.begin(), changes.end());
+    std::ranges::reverse(changes);
     return changes;
 }
 

@@ -274,7 +274,7 @@ class FactsReader {
         config.path = sources_->config_path;
         config.changed_in_map = key_text(keys(), totem::kChangedSettingsKey);
         // The map then has the client's number in place of the file's.
-        if ((config.changed_in_map + ',').find("quorum.expected_votes,") != std::string::npos) {
+        if ((config.changed_in_map + ',').contains("quorum.expected_votes,")) {
             facts_->votes.configured = file_.quorum.expected_votes.value_or(facts_->votes.listed);
         }
         snapshot_->votes_warning = expected_votes_warning(file_);

@@ -35,8 +35,7 @@ bool lacks_nss_database(const std::filesystem::path& directory) {
 
 // An option of corosync-qdevice can name another directory.
 bool has_own_nss_directory() {
-    return text_or_empty("/etc/default/corosync-qdevice").find("net_nss_db_dir") !=
-           std::string::npos;
+    return text_or_empty("/etc/default/corosync-qdevice").contains("net_nss_db_dir");
 }
 
 // Without a nodeid, it follows from the IPv4 address.

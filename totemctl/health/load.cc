@@ -37,7 +37,7 @@ bool has_runnable_thread(const std::string& pid_file) {
              at("/proc/" + std::to_string(pid.value_or(0)) + "/task", error),
          end;
          at != end; at.increment(error)) {
-        if (text_or_empty(at->path() / "status").find("State:\tR") != std::string::npos) {
+        if (text_or_empty(at->path() / "status").contains("State:\tR")) {
             return true;
         }
     }

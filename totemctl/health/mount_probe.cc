@@ -47,7 +47,7 @@ Value read_or(Value without_answer, Read read) {
     const auto outcome = probe.wait(under_load(kProbeTimeout));
     const nlohmann::json json =
         nlohmann::json::from_msgpack(outcome ? outcome->output : std::string(), true, false);
-    return json.is_object() ? json.get<Value>() : without_answer;
+    return json.is_object() ? json.get<Value>() : std::move(without_answer);
 }
 
 // The kernel never answers statvfs() from its cache.

@@ -159,7 +159,7 @@ bool ring_process_runs() {
     const std::string before = text_or_empty(path);
     std::this_thread::sleep_for(std::chrono::milliseconds(before.empty() ? 0 : 600));
     const std::string after = text_or_empty(path);
-    return after.find("State:\tR") != std::string::npos || switches(before) != switches(after);
+    return after.contains("State:\tR") || switches(before) != switches(after);
 }
 
 void probe_starts(const Sources& sources, ::health::Facts& facts) {

@@ -206,6 +206,7 @@ std::string status_blocks(const Snapshot& snapshot) {
         }
     }
     std::vector<const Finding*> warnings;
+    warnings.reserve(snapshot.health.warnings.size());
     for (const Finding& finding : snapshot.health.warnings) {
         warnings.push_back(&finding);
     }

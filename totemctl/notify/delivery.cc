@@ -27,7 +27,7 @@ constexpr const char* kWindowsLines =
 
 bool is_leftover(const std::string& name) {
     return name.starts_with('.') || name.ends_with('~') || name.ends_with(".bak") ||
-           name.find(".dpkg-") != std::string::npos;
+           name.contains(".dpkg-");
 }
 
 // The input is a file, so that a program which does not read it blocks nothing.
@@ -101,7 +101,7 @@ void Delivery::start(const std::string& path, const Notification& notification) 
     const std::string shown = health::printable_path(path);
     // The kernel would look for a program whose name ends in CR. After an option, Perl accepts one.
     if (const std::string line = interpreter_of(path);
-        line.ends_with('\r') && line.find(" -") == std::string::npos) {
+        line.ends_with('\r') && !line.contains(" -")) {
         errors_ += shown + " cannot be run." + kWindowsLines + '\n';
         return;
     }

@@ -63,8 +63,7 @@ std::string header_text(const std::string& text) {
     constexpr std::size_t kPlainMax = 900;
     constexpr std::size_t kWordMax = 40;
     const auto plain = [](char c) { return c >= ' ' && c <= '~'; };
-    if (std::ranges::all_of(text, plain) && text.find("=?") == std::string::npos &&
-        text.size() <= kPlainMax) {
+    if (std::ranges::all_of(text, plain) && !text.contains("=?") && text.size() <= kPlainMax) {
         return text;
     }
     std::string header = "=?utf-8?q?";

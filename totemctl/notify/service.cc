@@ -128,7 +128,7 @@ class Service {
         }
         const Notification notification =
             notification_of(parcel.message, health::Sentences(snapshot).quorum());
-        std::cout << "sending " << notification.subject << std::endl;
+        std::cout << "sending " << notification.subject << '\n' << std::flush;
         deliveries_.emplace_back(parcel, Delivery(notification, paths));
     }
 

@@ -74,13 +74,13 @@ DiskThread::~DiskThread() {
 }
 
 void DiskThread::submit(Write write, Done done) {
-    const std::lock_guard lock(shared_->mutex);
+    const std::scoped_lock lock(shared_->mutex);
     shared_->wanted = {std::move(write), std::move(done)};
     shared_->changed.notify_all();
 }
 
 DiskThread::Status DiskThread::status() const {
-    const std::lock_guard lock(shared_->mutex);
+    const std::scoped_lock lock(shared_->mutex);
     return shared_->status;
 }
 

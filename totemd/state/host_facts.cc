@@ -99,19 +99,19 @@ HostFacts::HostFacts(CommandLine line, std::function<void()> changed)
 }
 
 HostFacts::~HostFacts() {
-    const std::lock_guard lock(shared_->mutex);
+    const std::scoped_lock lock(shared_->mutex);
     shared_->ended = true;
     shared_->asked.notify_all();
 }
 
 void HostFacts::refresh(std::uint64_t replaced) {
-    const std::lock_guard lock(shared_->mutex);
+    const std::scoped_lock lock(shared_->mutex);
     shared_->wanted = replaced;
     shared_->asked.notify_all();
 }
 
 HostFacts::Facts HostFacts::latest() const {
-    const std::lock_guard lock(shared_->mutex);
+    const std::scoped_lock lock(shared_->mutex);
     return shared_->facts;
 }
 

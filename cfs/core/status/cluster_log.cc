@@ -100,7 +100,7 @@ std::optional<LogEntry> ClusterLog::take_unsent(std::size_t start_percent) {
     const auto skipped = static_cast<std::ptrdiff_t>(entries_.size() * start_percent / 100);
     auto found = std::find_if(std::next(entries_.begin(), skipped), entries_.end(), is_unsent);
     if (found == entries_.end()) {
-        found = std::find_if(entries_.begin(), entries_.end(), is_unsent);
+        found = std::ranges::find_if(entries_, is_unsent);
     }
     found->second = false;
     --unsent_;

@@ -41,7 +41,7 @@ std::vector<std::string_view> split_at(char separator, std::string_view text) {
 
 const RrdKind* rrd_kind(std::string_view key) {
     const std::string_view first = key.substr(0, key.find('/'));
-    const auto* found = std::find_if(kRrdKinds.begin(), kRrdKinds.end(), [first](const auto& kind) {
+    const auto* found = std::ranges::find_if(kRrdKinds, [first](const auto& kind) {
         return first == kind.legacy_key || first.starts_with(kind.prefix);
     });
     return found == kRrdKinds.end() ? nullptr : found;
@@ -114,8 +114,7 @@ std::optional<RrdUpdate> rrd_update(const MetricSample& sample, RrdGeneration ge
     const auto values = split_at(':', sample.data);
     RrdUpdate update;
     if (kind == nullptr || names.size() != 1 + kind->names ||
-        !std::all_of(names.begin(), names.end(), is_plain_name) ||
-        values.size() <= kind->live_columns ||
+        !std::ranges::all_of(names, is_plain_name) || values.size() <= kind->live_columns ||
         !parse_whole(values[kind->live_columns], update.time)) {
         return std::nullopt;
     }

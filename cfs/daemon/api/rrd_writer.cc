@@ -187,7 +187,7 @@ class RrdWriter::Queue {
     explicit Queue(Options options) : options_(std::move(options)) {}
 
     void push(std::vector<MetricSample> samples) {
-        const std::lock_guard lock(mutex_);
+        const std::scoped_lock lock(mutex_);
         for (MetricSample& sample : samples) {
             bytes_ += queued_bytes(sample);
             samples_.push_back(std::move(sample));
@@ -200,7 +200,7 @@ class RrdWriter::Queue {
     }
 
     void close() {
-        const std::lock_guard lock(mutex_);
+        const std::scoped_lock lock(mutex_);
         closed_ = true;
         changed_.notify_one();
     }

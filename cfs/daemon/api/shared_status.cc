@@ -28,7 +28,7 @@ const NodeValues* SharedStatus::values_of(NodeId node) const {
 
 std::string SharedStatus::value(const ClusterInfo& cluster, std::string_view node,
                                 std::string_view key) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     const NodeValues* values = nullptr;
     const auto listed = std::ranges::find(cluster.nodes, node, &ClusterNode::name);
     if (!node.empty() && listed != cluster.nodes.end()) {
@@ -40,7 +40,7 @@ std::string SharedStatus::value(const ClusterInfo& cluster, std::string_view nod
 }
 
 StatusVersions SharedStatus::versions(const ClusterInfo& cluster) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     StatusVersions all;
     for (const ClusterNode& node : cluster.nodes) {
         if (const NodeValues* values = values_of(node.id)) {

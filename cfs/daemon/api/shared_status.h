@@ -21,7 +21,7 @@ class SharedStatus {
     // Calls `function` with the store, which nothing else uses meanwhile.
     template <typename Function>
     decltype(auto) use(Function&& function) {
-        const std::lock_guard lock(mutex_);
+        const std::scoped_lock lock(mutex_);
         return std::forward<Function>(function)(store_);
     }
 

@@ -90,6 +90,7 @@ void ControlThread::start(StoreThread& store) {
         log(Severity::kWarning, "pvecm cannot reach this cfsd: " + problem);
     }
     // noexcept: an exception must end the process, not wait unseen in the future.
+    // NOLINTNEXTLINE(bugprone-exception-escape)
     thread_ = std::async(std::launch::async, [this]() noexcept { run(); });
 }
 

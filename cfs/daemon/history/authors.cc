@@ -70,7 +70,7 @@ AuthorId Authors::identify(std::uint32_t thread, std::uint32_t uid, std::string_
         return AuthorId::kNone;
     }
     const Instant now = clock_now();
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     const auto name = names_.read(thread);
     if (!name) {
         return AuthorId::kNone;
@@ -151,7 +151,7 @@ std::shared_ptr<const Caller> Authors::find(AuthorId id) const {
     if (id == AuthorId::kNone) {
         return nullptr;
     }
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     return find_locked(id);
 }
 
@@ -162,12 +162,12 @@ std::shared_ptr<const Caller> Authors::find_locked(AuthorId id) const {
 }
 
 void Authors::on_log_entry(Instant now, const LogEntry& entry) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     edits_.on_log_entry(now, entry);
 }
 
 void Authors::on_refresh(std::uint32_t process) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     edits_.on_refresh(process);
 }
 

@@ -11,7 +11,7 @@
 namespace cfs {
 
 void Caller::complete(const std::function<void(Author&)>& add_fact) {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     Author author = *author_;
     add_fact(author);
     author_ = std::make_shared<const Author>(std::move(author));
@@ -19,12 +19,12 @@ void Caller::complete(const std::function<void(Author&)>& add_fact) {
 }
 
 bool Caller::is_complete() const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     return missing_ == 0;
 }
 
 std::shared_ptr<const Caller::Author> Caller::author() const {
-    const std::lock_guard lock(mutex_);
+    const std::scoped_lock lock(mutex_);
     return author_;
 }
 
@@ -60,7 +60,7 @@ struct SlowReads::Queue {
 SlowReads::SlowReads() : queue_(std::make_shared<Queue>()) {}
 
 SlowReads::~SlowReads() {
-    const std::lock_guard lock(queue_->mutex);
+    const std::scoped_lock lock(queue_->mutex);
     queue_->closed = true;
     queue_->changed.notify_all();
 }

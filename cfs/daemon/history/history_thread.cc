@@ -51,7 +51,7 @@ void HistoryThread::start() {
 
 bool HistoryThread::stop(std::chrono::steady_clock::time_point deadline) {
     {
-        const std::lock_guard lock(queue_mutex_);
+        const std::scoped_lock lock(queue_mutex_);
         stopping_ = true;
     }
     wakeup_.notify_one();
@@ -69,7 +69,7 @@ void HistoryThread::record(View view, std::vector<Changed> changed) {
         bytes += bytes_kept_alive(change);
     }
     const bool open = !file_history::Tracker::needs_own_trees(changed);
-    const std::lock_guard lock(queue_mutex_);
+    const std::scoped_lock lock(queue_mutex_);
     const bool joins = open && !queue_.empty() && queue_.back().open;
     queued_bytes_ += bytes + (joins ? 0 : kTreeBytes);
     if (queued_bytes_ > kHistoryQueueBytesMax) {
@@ -87,7 +87,7 @@ void HistoryThread::record(View view, std::vector<Changed> changed) {
 }
 
 void HistoryThread::record_authors(std::vector<file_history::AuthorNote> notes) {
-    const std::lock_guard lock(queue_mutex_);
+    const std::scoped_lock lock(queue_mutex_);
     if (options_.retention.bytes == 0 || notes_.size() >= kQueuedNotesMax) {
         return;
     }
@@ -101,7 +101,7 @@ control::Reply HistoryThread::answer(const control::Request& request) {
     if (options_.retention.bytes == 0) {
         return {"this cfsd keeps no history: it runs with --history-mib 0"};
     }
-    const std::lock_guard lock(database_mutex_);
+    const std::scoped_lock lock(database_mutex_);
     store_queued();
     if (!database_) {
         return {"there is no history: " + problem_};
@@ -119,7 +119,7 @@ void HistoryThread::run() {
     totem::process::become_helper("cfsd-history");
     for (bool last = false;;) {
         {
-            const std::lock_guard lock(database_mutex_);
+            const std::scoped_lock lock(database_mutex_);
             store_queued();
         }
         if (last) {
@@ -174,7 +174,7 @@ std::uint64_t HistoryThread::track_queued(std::uint64_t now) {
 }
 
 std::vector<file_history::AuthorNote> HistoryThread::take_notes() {
-    const std::lock_guard lock(queue_mutex_);
+    const std::scoped_lock lock(queue_mutex_);
     return std::exchange(notes_, {});
 }
 

@@ -123,6 +123,7 @@ TEST(AuthorNotes, ComeWholeInSeveralMessagesOrAreRefused) {
     const std::array authors{std::make_shared<const Author>(Author{"rm", "root"}),
                              std::make_shared<const Author>(Author{"a\xff", "b", "c", "d"})};
     std::vector<AuthorNote> notes;
+    notes.reserve(3000);
     for (std::uint64_t i = 0; i < 3000; ++i) {
         notes.push_back({{NodeId{2}, i, i + 1, Inode{i + 2}}, authors.at(i % 2)});
     }

@@ -73,7 +73,7 @@ inline Listing original() {
 }
 
 inline bool mentions(const std::string& text, const std::string& part) {
-    return text.find(part) != std::string::npos;
+    return text.contains(part);
 }
 
 // Whether the stopped `child` is about to change a file. Of SQLite's many page writes, every eighth

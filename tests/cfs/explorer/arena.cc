@@ -41,7 +41,8 @@ void* allocate(std::size_t bytes) {
     }
     const std::size_t needed = 1 + (bytes + sizeof(Header) - 1) / sizeof(Header);
     const std::size_t size = needed < kSmall ? needed : std::bit_ceil(needed);
-    const std::size_t size_class = size < kSmall ? size : kSmall + std::bit_width(size);
+    const std::size_t size_class =
+        size < kSmall ? size : kSmall + static_cast<std::size_t>(std::bit_width(size));
     Header* block = region.free[size_class];
     if (block != nullptr) {
         region.free[size_class] = block->next_free;

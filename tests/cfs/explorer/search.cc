@@ -59,6 +59,7 @@ class Search {
     // Of the story that is being played.
     [[nodiscard]] std::vector<Move> moves() const {
         std::vector<Move> all;
+        all.reserve(path_.size());
         for (const std::size_t step : path_) {
             all.push_back(queue_[step].move);
         }

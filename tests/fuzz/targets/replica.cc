@@ -47,7 +47,7 @@ void receive_status(Bytes message) {
     static_cast<void>(store.log.text(kLogEntriesShown, {}));
     for (const MetricSample& sample : store.metrics.take_new()) {
         const auto update = rrd_update(sample, RrdGeneration::kCurrent);
-        TOTEM_CHECK(!update || update->file.find("/../") == std::string::npos);
+        TOTEM_CHECK(!update || !update->file.contains("/../"));
     }
 }
 

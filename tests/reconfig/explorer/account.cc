@@ -55,7 +55,8 @@ void Account::account_device(unsigned node) {
     const Mask rivals = without(heard_by(node), with_file_of(node));
     own.refused |= those(rivals, [&](unsigned other) { return may_refuse(*this, node, other); });
     for (const unsigned peer : each(heard_by(node) & with_file_of(node))) {
-        own.refused |= has(own.ring, peer) ? at(peer).refused : Mask(at(peer).refused & rivals);
+        own.refused |=
+            has(own.ring, peer) ? at(peer).refused : static_cast<Mask>(at(peer).refused & rivals);
     }
     own.refused = without(own.refused, own.ring);
 }

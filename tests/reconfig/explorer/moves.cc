@@ -240,7 +240,7 @@ File next_sleep_step(const Site& site, const File& file, Mask asleep) {
     } else if (lose != 0) {
         --next.votes[each(lose).front()];
     }
-    next.asleep = next.votes == target ? asleep : Mask(file.asleep & asleep);
+    next.asleep = next.votes == target ? asleep : static_cast<Mask>(file.asleep & asleep);
     return next;
 }
 

@@ -84,6 +84,7 @@ class Pair : public knet::Host {
         sent.clear();
         send(node, totem::kLinkByPings, message(pool, 100));
         std::vector<unsigned> links;
+        links.reserve(sent.size());
         for (const Flying& packet : sent) {
             links.push_back(packet.link);
         }

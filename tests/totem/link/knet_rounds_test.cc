@@ -88,8 +88,8 @@ TEST_F(KnetRounds, AllHeartbeatsOfAnIntervalArriveInOneBatch) {
     start(3000ms);
     scatter();
     EXPECT_NEAR(heartbeats_per_second(), 101, 2);
-    const auto end = std::unique(sent_at.begin(), sent_at.end(),
-                                 [](Instant a, Instant b) { return abs(b - a) < 1ms; });
+    const auto end =
+        std::ranges::unique(sent_at, [](Instant a, Instant b) { return abs(b - a) < 1ms; }).begin();
     EXPECT_LE(end - sent_at.begin(), 41);
 }
 

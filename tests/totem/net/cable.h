@@ -16,7 +16,8 @@
 namespace totem::net::test {
 
 inline bool run(const std::string& command) {
-    // NOLINTNEXTLINE(cert-env33-c,concurrency-mt-unsafe): the tests' own commands, on one thread
+    // These are the tests' own commands, on one thread.
+    // NOLINTNEXTLINE(cert-env33-c,bugprone-command-processor,concurrency-mt-unsafe)
     return std::system((command + " 2>&1").c_str()) == 0;
 }
 
@@ -35,7 +36,7 @@ class Cable {
     }
     // Another cable, named "second" on both hosts, with the addresses `prefix`1 and `prefix`2.
     [[nodiscard]] bool add_second(const std::string& prefix) const {
-        const bool v6 = prefix.find(':') != std::string::npos;
+        const bool v6 = prefix.contains(':');
         const auto set_up = [&](const char* n) {
             return run("ip addr add " + prefix + n + (v6 ? "/64 nodad" : "/24") +
                        " dev second && ip link set second up");

@@ -12,8 +12,7 @@ TEST(DatagramSeal, OpensOnlyUnchangedAndWithAKeyOfTheCluster) {
     const Bytes message = bytes_of("config_version: 2");
     const Bytes sealed = sender.seal(message);
     EXPECT_EQ(receiver.open(sealed), message);
-    EXPECT_TRUE(std::search(sealed.begin(), sealed.end(), message.begin(), message.end()) ==
-                sealed.end());
+    EXPECT_TRUE(std::ranges::search(sealed, message).empty());
     EXPECT_NE(sender.seal(message), sealed);
     for (std::size_t i = 0; i < sealed.size(); ++i) {
         Bytes changed = sealed;

@@ -23,7 +23,8 @@ namespace {
     const net::FileDescriptor socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0));
     const auto size = static_cast<socklen_t>(sizeof address.sun_family + name.size());
     // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as sockets have it
-    if (::bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), size) != 0) {
+    const auto* place = reinterpret_cast<const sockaddr*>(&address);
+    if (socket.get() < 0 || ::bind(socket.get(), place, size) != 0) {
         std::_Exit(1);
     }
     ::setenv("NOTIFY_SOCKET", name.c_str(), 1);  // NOLINT(concurrency-mt-unsafe): one thread

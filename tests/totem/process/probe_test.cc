@@ -14,6 +14,7 @@ namespace {
 using namespace std::chrono_literals;
 using Words = std::vector<std::string>;
 
+// NOLINTNEXTLINE(cppcoreguidelines-rvalue-reference-param-not-moved): it takes a temporary
 std::string outcome_of(Probe&& probe, std::chrono::milliseconds timeout = 60s) {
     const auto outcome = probe.wait(timeout);
     return outcome ? std::to_string(outcome->status) + ' ' + outcome->output : "hung";

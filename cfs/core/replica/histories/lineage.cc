@@ -1,6 +1,7 @@
 #include "cfs/core/replica/histories/lineage.h"
 
 #include <algorithm>
+#include <ranges>
 #include <string_view>
 #include <type_traits>
 #include <variant>
@@ -142,9 +143,9 @@ std::optional<std::string_view> Lineage::broken_invariant() const {
 
 std::pair<Lineage::Succession, Lineage::Succession> shared_succession(const Lineage& a,
                                                                       const Lineage& b) {
-    for (auto own = a.successions.rbegin(); own != a.successions.rend(); ++own) {
-        if (const Lineage::Succession* const other = b.find(own->name)) {
-            return {*own, *other};
+    for (const auto& succession : std::views::reverse(a.successions)) {
+        if (const Lineage::Succession* const other = b.find(succession.name)) {
+            return {succession, *other};
         }
     }
     // A history without any regular epoch stands at the start of the first succession.

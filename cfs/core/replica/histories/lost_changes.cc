@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 
@@ -17,9 +18,10 @@ namespace {
 // The index of the last operation that both histories still have; 0: none.
 std::uint64_t last_common(const History& own, const History& kept) {
     const auto& records = own.records();
-    const auto found = std::find_if(records.rbegin(), records.rend(), [&](const Record& record) {
-        return kept.place(record.position, record.state) == History::Place::kHere;
-    });
+    const auto found =
+        std::ranges::find_if(std::views::reverse(records), [&](const Record& record) {
+            return kept.place(record.position, record.state) == History::Place::kHere;
+        });
     return found == records.rend() ? 0 : found->position.index;
 }
 
