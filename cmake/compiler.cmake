@@ -24,3 +24,5 @@ add_link_options(-static-libstdc++)
 # The arithmetic that it needs comes from libgcc.a, for the same reason. The unwinder stays that of the shared
 # libgcc_s, unlike with -static-libgcc, because the C library uses that one to end a thread.
 string(APPEND CMAKE_CXX_STANDARD_LIBRARIES " -l:libstdc++.a -lgcc")
+# Debian's GCC passes these by itself, and others do not. The build id ties a core dump to its program.
+add_link_options(LINKER:--as-needed,--build-id)
