@@ -74,7 +74,8 @@ class FirstSteps(unittest.TestCase):
         self.assertRegex(said, "cmake --build .* -j3 ")
 
     def test_the_kind_test_installs_all_that_tests_need(self):
-        self.assertRegex(self.output("packaging/need", "test"), "install .*ccache .*clang-tidy-22 .*gtest-dev .*systemd")
+        self.assertRegex(self.output("packaging/need", "test"),
+                         "install .*ccache .*clang-tidy-22 .*gtest-dev .*systemd")
 
     def test_a_mistyped_kind_or_option_installs_nothing(self):
         for words in ["biuld"], ["--help", "unit"]:
