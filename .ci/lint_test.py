@@ -10,7 +10,7 @@ from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parent.parent
 COPIED = ["check", ".ci/lint", ".clang-tidy", "tests/.clang-tidy", ".flake8", ".mypy.ini", "CMakePresets.json",
-          "cmake/compiler.cmake", "packaging/need", "packaging/packages.txt"]
+          "cmake/compiler.cmake", "packaging/check-toolchain", "packaging/need", "packaging/packages.txt"]
 PROJECT = """cmake_minimum_required(VERSION 4.4)
 set(CMAKE_CXX_COMPILER_WORKS ON)
 project(small CXX)
@@ -37,7 +37,8 @@ class Lint(unittest.TestCase):
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(SOURCE / name, self.root / name)
         self.write({**OLD, "CMakeLists.txt": PROJECT,
-                    ".ci/lint-exempt.txt": "\n".join([*OLD, "check", ".ci/lint", "packaging/need"])})
+                    ".ci/lint-exempt.txt": "\n".join([*OLD, "check", ".ci/lint", "packaging/need",
+                                                      "packaging/check-toolchain"])})
 
     def write(self, files):
         for name, text in files.items():

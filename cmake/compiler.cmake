@@ -15,7 +15,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_G
 elseif(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
     message(FATAL_ERROR "Quorate needs GCC 16 or newer, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} "
         "${CMAKE_CXX_COMPILER_VERSION}. Put a newer c++ first on PATH, or name it in CXX. "
-        "Then delete ${CMAKE_BINARY_DIR}/CMakeCache.txt, which remembers the compiler.")
+        "Then configure with --fresh, since the build folder remembers the compiler.")
 endif()
 
 # Debian 12 and 13 have an older libstdc++ than the compiler, so each program carries its own. No program may link

@@ -33,6 +33,7 @@ class FirstSteps(unittest.TestCase):
         self.script("tools/ctest", CTEST)
         self.script("tools/cmake", 'echo "cmake $*"')
         self.script("tools/nproc", "echo 8")
+        self.script("packaging/check-toolchain", "")
         self.script("tests/support/lab-obstacle", "echo namespaces need root")
         for name in "tools/apt-cache", "tools/dpkg", "tools/python3":
             self.script(name, "")
@@ -72,6 +73,30 @@ class FirstSteps(unittest.TestCase):
         self.assertRegex(said, "apt-get install .*libgtest-dev")
         self.assertNotRegex(said, r"(?<!lib)systemd|clang|nftables|debootstrap")
         self.assertRegex(said, "cmake --build .* -j3 ")
+
+    def with_toolchain(self, gcc, cmake):
+        shutil.copy(SOURCE / "packaging/check-toolchain", self.root / "packaging")
+        self.script("tools/c++", "echo " + gcc)
+        self.script("tools/cmake", "echo cmake version " + cmake)
+        self.env["CXX"] = ""
+
+    def test_an_old_toolchain_is_named_before_anything_is_installed(self):
+        subprocess.run(["cp", "--parents", "packaging/build-deb", self.root], cwd=SOURCE, check=True)
+        for gcc, cmake, named in ("12", "4.10.1", r"c\+\+ is version 12\."), ("16.2.0", "3.25.1", "cmake is .* 3.25.1"):
+            self.with_toolchain(gcc, cmake)
+            for command in ["./check", "--fast"], ["./check"], ["packaging/build-deb"]:
+                said = self.output(*command, status=1)
+                self.assertRegex(said, r"needs GCC 16 and CMake 4.4, but \S+/%s.* first on PATH" % named)
+                self.assertEqual(said.count("needs GCC"), 1)
+                self.assertNotIn("apt-get", said)
+
+    def test_a_build_folder_of_an_old_toolchain_is_named(self):
+        self.with_toolchain("16.2.0", "4.4.0")
+        self.output("./check", "--fast")
+        self.script("old/c++", "echo 12")
+        self.write("build/CMakeCache.txt", "CMAKE_CXX_COMPILER:FILEPATH=old/c++\nCMAKE_COMMAND:INTERNAL=gone/cmake")
+        self.assertIn("old/c++ is version 12, and gone/cmake is missing. The folder build was made with that, so del",
+                      self.output("./check", "--fast", status=1))
 
     def test_the_kind_test_installs_all_that_tests_need(self):
         self.assertRegex(self.output("packaging/need", "test"),

@@ -7,11 +7,13 @@ namespace totem::process {
 
 std::string date_and_time(std::chrono::system_clock::time_point when) {
     const auto ms = std::chrono::floor<std::chrono::milliseconds>(when.time_since_epoch());
-    const std::time_t time = std::chrono::floor<std::chrono::seconds>(ms).count();
+    const auto seconds = std::chrono::floor<std::chrono::seconds>(ms);
+    const std::time_t time = seconds.count();
     std::tm local{};
     ::localtime_r(&time, &local);
-    using LocalTime = std::chrono::local_time<std::chrono::milliseconds>;
-    return std::format("{:%F %T}", LocalTime(ms + std::chrono::seconds(local.tm_gmtoff)));
+    return std::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", local.tm_year + 1900,
+                       local.tm_mon + 1, local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec,
+                       (ms - seconds).count());
 }
 
 std::string time_of_day(std::chrono::system_clock::time_point when) {
