@@ -35,7 +35,8 @@ def prebuilt(test):
     for program in "totemd", "cfsd", "local_client":
         shutil.copy(harness.client(program), tree / "build/bin")
     (tree / "tools").mkdir()
-    for name, script in ("cmake", '[ "$1" != --version ] || echo 4.4'), ("sudo", "echo sudo refuses >&2; exit 1"):
+    for name, script in (("cmake", '[ "$1" != --version ] || echo 4.4'), ("c++", "echo 16"),
+                         ("sudo", "echo sudo refuses >&2; exit 1")):
         (tree / "tools" / name).write_text("#!/bin/sh\n%s\n" % script)
         (tree / "tools" / name).chmod(0o755)
     return tree
