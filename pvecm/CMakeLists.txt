@@ -34,6 +34,8 @@ quorate_shell(pvecm_commands
     DEPENDS cfs_backup cfs_control reconfig_change reconfig_edit totem_config totem_core health_core totem_host totem_net totem_process totem_seal totemctl_engine totemctl_health totemctl_notify)
 # It waits for ssh and the cluster, not for the processor, and compiles in half the time so.
 target_compile_options(pvecm_commands PRIVATE -Og)
+# As one unit, it would need more than the 1.6 GB that the build allows for a compiler.
+set_target_properties(pvecm_commands PROPERTIES UNITY_BUILD_BATCH_SIZE 70)
 find_package(nlohmann_json REQUIRED)
 pkg_check_modules(TLS REQUIRED IMPORTED_TARGET openssl>=3)
 target_link_libraries(pvecm_commands PRIVATE nlohmann_json::nlohmann_json PkgConfig::TLS)
