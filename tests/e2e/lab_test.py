@@ -75,7 +75,7 @@ class Lab(unittest.TestCase):
     def test_a_terminated_check_leaves_nothing(self):
         check = shutil.copy(os.path.join(harness.SOURCE, "check"), self.state)
         os.mkdir(os.path.join(self.state, "packaging"))
-        with open(os.path.join(self.state, "packaging", "need"), "w") as file:
+        with open(os.path.join(self.state, "packaging", "check-toolchain"), "w") as file:
             file.write(TEST_WITH_A_LAB)
             os.fchmod(file.fileno(), 0o755)
         env = dict(os.environ, OF_CHECK=self.state, PYTHONPATH=os.path.dirname(harness.__file__), QUORATE_BUILT="")
