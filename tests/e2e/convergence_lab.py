@@ -107,6 +107,7 @@ class Convergence(machines.MachinesTest):
 
     def cut_node_3(self, majority):
         self.lab.lab("partition", ",".join(str(n) for n in self.lab.nodes() if n != 3), "3")
+        self.lab.lab("pass-arp")  # a heal in two steps would add to the rings that `undisturbed` counts
         self.lab.wait_members(majority, 20)
         self.lab.wait_members([3], 20, quorate=False)
         self.lab.wait_writable(majority)
