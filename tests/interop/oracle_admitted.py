@@ -44,6 +44,11 @@ def follows_token(each, facts):
     return int(each.seen) == token // (4 if each.field == "knet_ping_interval" else 2)
 
 
+def has_the_newer_counters(each, facts):
+    newer = ["cluster-id", "multipath-overrides.conf", "multipath.cfg", "virtual-guest/used-guest-ids"]
+    return each.seen.split() == sorted(each.recorded.split() + newer)
+
+
 def on_node_2(each, facts):
     return each.node == 2
 
@@ -95,6 +100,7 @@ ADMITTED = [
     # pve2
     Entry(PVE2, "`online` in `.members`", r'\.members "node\d"', "line", r'(.*"online": )1(.*) > \1[0]\2',
           when=lambda each, facts: facts[each.node, "answers", "cmap"] != "ok"),
+    Entry(PVE2, "`.version` also has", r"\.version", "keys", ".*", when=has_the_newer_counters),
     Entry(PVE2, "The counter `clinfo`", r"\.members", "cached", "stale > -"),
     Entry(PVE2, "A node that has not published", r'\.members "node4"', "line", r'(.*)} > \1, "ip": "10.99.0.4"}'),
     Entry(PVE2, "A node that returns", r"\.rrd .*", "line", ".* > (TERM|KILL|apart):.*", ".* returns .*|the cut heals"),

@@ -46,6 +46,8 @@ TEST(FileLock, IsTheOneThatProxmoxTakes) {
         {"/storage.cfg", "file-storage_cfg"},
         {"/vzdump.cron", "file-vzdump_cron"},
         {"/mapping/pci.cfg", "file-mapping_pci_cfg"},
+        {"/multipath-overrides.conf", "file-multipath-overrides_conf"},
+        {"/virtual-guest/used-guest-ids", "file-virtual-guest_used-guest-ids"},
         {"/ha/rules.cfg", "domain-ha"},
         {"/sdn/.running-config", "domain-sdn"},
         {"/sdn/mac-cache.json", "file-sdn_mac-cache_json"},

@@ -7,10 +7,13 @@
 namespace cfs {
 
 // In the order in which .version shows them. Clients rely on them, so none of pmxcfs's is missing.
-inline constexpr std::array<std::string_view, 43> kWatchedPaths{
+inline constexpr std::array<std::string_view, 47> kWatchedPaths{
     "corosync.conf",
     "corosync.conf.new",
+    "cluster-id",
     "storage.cfg",
+    "multipath.cfg",
+    "multipath-overrides.conf",
     "user.cfg",
     "domains.cfg",
     "notifications.cfg",
@@ -47,6 +50,7 @@ inline constexpr std::array<std::string_view, 43> kWatchedPaths{
     "sdn/.running-config",
     "virtual-guest/cpu-models.conf",
     "virtual-guest/profiles.cfg",
+    "virtual-guest/used-guest-ids",
     "firewall/cluster.fw",
     "mapping/directory.cfg",
     "mapping/pci.cfg",

@@ -71,6 +71,16 @@ TEST_F(Versions, CountEveryChangeAtThePath) {
     EXPECT_EQ(versions.guests(), 1U);
 }
 
+TEST_F(Versions, CountTheFilesOfProxmox93) {
+    tree.mkdirs("virtual-guest");
+    for (const char* path : {"cluster-id", "multipath.cfg", "multipath-overrides.conf",
+                             "virtual-guest/used-guest-ids"}) {
+        tree.create(path);
+        publish();
+        EXPECT_EQ(count(path), 2U) << path;
+    }
+}
+
 TEST_F(Versions, CountGuests) {
     tree.mkdirs("nodes/n1/qemu-server");
     tree.mkdirs("nodes/n2/qemu-server");
@@ -162,7 +172,7 @@ TEST_F(Versions, AreOneJsonObjectWithALineForEach) {
         text.starts_with("{\n\"starttime\": 123,\n\"clinfo\": 7,\n\"vmlist\": 1,\n"
                          "\"corosync.conf\": 1,\n"));
     const auto json = nlohmann::json::parse(text);
-    EXPECT_EQ(json.size(), 3U + 43U + 1U);
+    EXPECT_EQ(json.size(), 3U + 47U + 1U);
     EXPECT_EQ(json["sdn/.running-config"], 1);
     EXPECT_EQ(json["kvstore"]["n1"]["tasklist"], 4);
     EXPECT_EQ(json["kvstore"]["n2"]["nodeip"], 1);
