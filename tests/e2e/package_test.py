@@ -378,9 +378,10 @@ class Cluster(move_cluster.MoveTest):
         lab = self.lab
         lab.wait_members(nodes, 90)
         lab.wait_writable(nodes, 90)
+        total = len(nodes) + votes
         for node in nodes:
             harness.wait_text("the votes of node%d" % node, lambda: lab.tool(node, "corosync-quorumtool", "-s"),
-                              re.compile(r"(?s)Expected votes: +3\n.*Total votes: +3\n"), 90)
+                              re.compile(rf"(?s)Expected votes: +{total}\n.*Total votes: +{total}\n"), 90)
             self.assertEqual([lab.unit(node, "corosync-qdevice", name) for name in ("UnitFileState", "ActiveState")],
                              ["enabled", "active"] if votes else ["disabled", "inactive"], "node%d" % node)
 
@@ -410,7 +411,7 @@ class Cluster(move_cluster.MoveTest):
 
     @unittest.skipUnless(booted_machines.suite() == "bookworm", "that release has no package for this Debian")
     def test_upgrade_of_the_last_release(self):
-        lab = self.lab = self.booted(3)
+        lab = self.lab = self.booted(3, offline=booted_machines.OFFLINE + " libspdlog1.10")  # only that release needs it
         for node in lab.nodes():
             shutil.copy(released_package(), lab.booted[node].path("/root/old.deb"))
         lab.install("/root/old.deb")
