@@ -438,13 +438,15 @@ class Overload(Cluster):
         """The first run shows that the overload reaches an unprotected cfsd. Times are only printed."""
         overload.lift_protection(self.guests[0])
         old = self.measure("unprotected")
+        unprotected = self.guests[0].run("systemctl show --value -p MainPID cfsd").strip()
         overload.restore_protection(self.guests[0])
         new = self.measure("protected")
         self.assertGreater(old["major faults"], 10)  # its pages may all be back by now
         self.assertEqual(new["swapped KiB"], 0)
         self.assertLess(new["major faults"], old["major faults"] / 10)
         self.guests[0].run("grep -x 5000 /sys/fs/cgroup/cfsd.service/cpu.weight")
-        self.assertNotIn("may delay writes", self.guests[0].run("journalctl -u cfsd"))
+        warned = re.findall(r"(\S+): .* may delay writes", self.guests[0].run("journalctl -u cfsd"))
+        self.assertEqual(warned, [f"cfsd[{unprotected}]"])
         self.assert_only_left()
 
 
