@@ -208,8 +208,9 @@ class Attack {
         if (kind_ == "dying") {
             return die_again_and_again();
         }
-        const bool reached = kind_ != "mutated" || cut_all();
-        return reached && throw_until_end();
+        const bool reached = (kind_ != "mutated" || cut_all()) && throw_until_end();
+        hang_up();  // the time may have ended in cut_all()
+        return reached;
     }
     [[nodiscard]] std::uint64_t sent() const { return sent_; }
 
