@@ -1,9 +1,12 @@
 #include "sim/scenario/scenario.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -139,21 +142,42 @@ TEST(Properties, HaveTheWordsOfTheirPage) {
     EXPECT_FALSE(sim::property_words("E1."));
 }
 
-// Each was once the run that showed a bug. Those with at_us are as the releases had them.
-TEST(Scenarios, BreakNothing) {
-    std::size_t released = 0;
+std::filesystem::path scenario_file(const std::string& name) {
+    return QUORATE_SOURCE_DIR "/sim/scenarios/" + name + ".toml";
+}
+
+std::vector<std::string> scenario_names() {
+    std::vector<std::string> names;
     for (const auto& entry :
          std::filesystem::directory_iterator(QUORATE_SOURCE_DIR "/sim/scenarios")) {
-        const auto scenario = sim::load_scenario(entry.path().string());
-        ASSERT_TRUE(scenario) << scenario.error();
-        const auto outcome = sim::run_scenario(*scenario, false);
-        EXPECT_FALSE(outcome.violation) << entry.path() << " " << outcome.violation->evidence;
-        EXPECT_FALSE(outcome.miss) << entry.path() << " " << outcome.miss->evidence;
-        std::ostringstream text;
-        text << std::ifstream(entry.path()).rdbuf();
-        released += text.str().find("\nat_us = ") != std::string::npos ? 1 : 0;
+        names.push_back(entry.path().stem().string());
     }
-    EXPECT_EQ(released, 24U);
+    std::ranges::sort(names);
+    return names;
+}
+
+// Each was once the run that showed a bug. Each is a case of its own, so that shards divide them.
+class StoredScenario : public testing::TestWithParam<std::string> {};
+
+TEST_P(StoredScenario, BreaksNothing) {
+    const auto scenario = sim::load_scenario(scenario_file(GetParam()).string());
+    ASSERT_TRUE(scenario) << scenario.error();
+    const auto outcome = sim::run_scenario(*scenario, false);
+    EXPECT_FALSE(outcome.violation) << outcome.violation->evidence;
+    EXPECT_FALSE(outcome.miss) << outcome.miss->evidence;
+}
+
+INSTANTIATE_TEST_SUITE_P(Scenarios, StoredScenario, testing::ValuesIn(scenario_names()),
+                         [](const auto& each) { return each.param; });
+
+// They are the ones with at_us.
+TEST(Scenarios, ThoseOfTheReleasesKeepTheirFormat) {
+    const auto released = std::ranges::count_if(scenario_names(), [](const std::string& name) {
+        std::ostringstream text;
+        text << std::ifstream(scenario_file(name)).rdbuf();
+        return text.str().contains("\nat_us = ");
+    });
+    EXPECT_EQ(released, 24);
 }
 
 TEST(Scenarios, OneThatAReleaseShrankBreaksTheSameProperty) {
