@@ -203,7 +203,9 @@ def part_mutants() -> Iterator[Unit]:
 
 def part_sanitizers(tests: list[Test], short: list[Case]) -> Iterator[Unit]:
     for test in tests:
-        if "standalone" in test.labels or ("lab" in test.labels and test.name not in SANITIZED_LABS):
+        if {"standalone", "unsanitized"} & set(test.labels):
+            continue
+        if "lab" in test.labels and test.name not in SANITIZED_LABS:
             continue
         unit = ctest_unit("sanitizers", "build-asan", test, short, [SANITIZED])
         if "search" not in test.labels:

@@ -47,6 +47,12 @@ class Plan(unittest.TestCase):
                          ["all/cfs_fuse_mount_test"], "a script without a case to run would fail")
         self.assertEqual(by_name["all/e2e_cfsd_admin"].load, unit.ALONE)
 
+    def test_a_test_that_the_sanitized_build_lacks_runs_only_in_the_plain_one(self):
+        tests = plan.ctest_tests()
+        names = [each.name for each in (*plan.part_all(tests, []), *plan.part_sanitizers(tests, []))]
+        self.assertEqual([name for name in names if name.endswith(("/sim_growth", "/sim_twins"))],
+                         ["all/sim_twins", "all/sim_growth", "sanitizers/sim_twins"])
+
     def test_the_lint_is_planned_in_a_source_archive_too(self):
         with mock.patch.dict(os.environ, GIT_DIR=os.devnull):
             linted = [name for each in plan.part_all([], []) if "lint@" in each.name for name in each.command[3:]]

@@ -47,8 +47,8 @@ add_test(NAME sim_answers COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURC
 add_test(NAME sim_options COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/options_test.py -v)
 set_tests_properties(sim_flapping_line sim_quarantine sim_commands sim_twins sim_answers sim_options
     PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
-# A sanitizer keeps freed memory.
+# A sanitizer keeps freed memory. The label tells ./check --release that only the plain build has this test.
 if(NOT QUORATE_SANITIZE)
     add_test(NAME sim_growth COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/growth_test.py -v)
-    set_tests_properties(sim_growth PROPERTIES ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
+    set_tests_properties(sim_growth PROPERTIES LABELS unsanitized ENVIRONMENT QUORATE_BUILD=${CMAKE_BINARY_DIR})
 endif()
