@@ -11,11 +11,10 @@ import random
 import time
 import unittest
 
-import files
 import harness
 import proxmox_lab
 import slow_disk_lab
-from files import MOUNT, SLOW_SYNCS
+from files import MOUNT
 from harness import wait_for
 from proxmox_lab import GUEST
 from slow_disk_lab import FOR_EVER
@@ -26,8 +25,7 @@ STATUS = "nodes/node1/lrm_status"
 
 
 class BusyTest(slow_disk_lab.SlowDiskTest):
-    def start(self, node, *words, **options):
-        files.FilesTest.start(self, node, *words, env=SLOW_SYNCS + ["SLOW_DISK_FORGETS=1"], **options)
+    forgets = True
 
     def cut_power(self, *nodes):
         killers = [self.lab.popen(node, "pkill", "-KILL", "-x", "cfsd|totemd|python3") for node in nodes]

@@ -32,13 +32,15 @@ def changer(contents, *lock):
 class SlowDiskTest(proxmox_lab.ProxmoxTest):
     """Both daemons of each node have syncs that can be slowed."""
 
+    forgets = False  # whether a kill of cfsd loses the commit that waits for its sync, as a power cut does
+
     def cluster(self, daemons, **options):
         lab = super().cluster(daemons, token=None, **options)
         lab.node_env = {node: SLOW_SYNCS for node in lab.nodes()}
         return lab
 
     def start(self, node, *words, **options):
-        super().start(node, *words, env=SLOW_SYNCS, **options)
+        super().start(node, *words, env=SLOW_SYNCS + ["SLOW_DISK_FORGETS=1"] * self.forgets, **options)
 
     def syncs_take(self, ms, *nodes):
         for node in nodes:

@@ -152,25 +152,26 @@ class Stall(slow_disk_lab.SlowDiskTest):
         self.assertEqual(self.saved_files(1)[GUEST], "late")
         self.assertIn("backlog_unused", self.problems(1))
 
-    def lose_two_backlogs_and_write(self):
+    def lose_two_backlogs_and_write(self, *options):
+        self.forgets = True  # from memory, one commit can hold all the work
+        self.begin(3, *options)
         self.in_mount(1, "mkdir work")
         self.stall_and_write_as_ha(WORK, *ALL)
         self.lab.lab("partition", "1,2", "3")
         self.cut_power(1, 2)
         self.boot(1, 2)
         self.wait_regular([1, 2])
+        self.assertEqual(self.listing(1, "work"), [])
         self.write(1, "meanwhile", "x")
         self.heal()
         self.wait_regular(ALL)
 
     def test_a_lost_backlog_comes_back_from_the_node_that_ran_on(self):
-        self.begin(3, FROM_MEMORY)
-        self.lose_two_backlogs_and_write()
+        self.lose_two_backlogs_and_write(FROM_MEMORY)
         self.assertEqual([len(self.listing(node, "work")) for node in ALL], [100] * 3)
         self.assertEqual(self.saved_files(1), {"meanwhile": "x"})
 
     def test_a_write_on_two_disks_outweighs_the_backlog_of_the_node_that_ran_on(self):
-        self.begin(3)
         self.lose_two_backlogs_and_write()
         self.assertEqual([self.read(node, "meanwhile") for node in ALL], ["x"] * 3)
         self.end_stall(3)
