@@ -48,7 +48,7 @@ target_link_libraries(pvecm_commands PUBLIC pvecm_channel)
 # What a joining node takes along, and the texts that a rename edits. It stands apart for the same reason.
 quorate_shell(pvecm_guests
     guests/consequences.cc guests/definitions.cc guests/firewall.cc guests/guest.cc guests/named_files.cc
-    guests/plan.cc guests/storage_place.cc guests/storages.cc guests/text.cc
+    guests/plan.cc guests/storage_place.cc guests/storage_types.cc guests/storages.cc guests/text.cc guests/used_ids.cc
     rename/host_files.cc rename/places.cc DEPENDS cfs_core)
 target_compile_options(pvecm_guests PRIVATE -Og)
 target_link_libraries(pvecm_guests PRIVATE nlohmann_json::nlohmann_json)

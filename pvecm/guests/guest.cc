@@ -5,6 +5,7 @@
 
 #include "cfs/core/tree/name.h"
 #include "pvecm/guests/definitions.h"
+#include "pvecm/guests/storage_types.h"
 
 namespace pvecm::guests {
 
@@ -75,12 +76,13 @@ std::vector<Guest> guests_in(const Files& files, const std::string& node) {
 }
 
 std::set<std::pair<std::string, std::string>> volumes_of(const Guest& guest, const Files& files) {
-    const std::string disks = split(guest.path, "/")[2] == "qemu-server" ? "images" : "rootdir";
+    const auto disks = split(guest.path, "/")[2] == "qemu-server" ? kVmDisks : kContainerVolumes;
     std::set<std::pair<std::string, std::string>> volumes;
     for (const Option& option : options_of(guest, files)) {
         const Lines parts = split(option.value, ":/");
         if (parts.size() > 1 && option.value.starts_with(parts[0] + ':')) {
-            volumes.emplace(parts[0], is_one_of(parts[1], "iso snippets") ? parts[1] : disks);
+            const std::string own(option.setting == "vmstate" ? kVmStates : disks);
+            volumes.emplace(parts[0], is_one_of(parts[1], "iso snippets") ? parts[1] : own);
         }
     }
     return volumes;
@@ -105,6 +107,24 @@ Lines settings_of(const Guest& guest, const Files& files) {
         }
     }
     return settings;
+}
+
+std::string uid_of(const Guest& guest, const Files& files) {
+    constexpr std::string_view kKey = "meta:";
+    constexpr std::string_view kOption = "uid=";
+    std::string_view meta;
+    for (const std::string_view line : lines_of(text_of(files, guest.path))) {
+        if (line.starts_with('[')) {
+            break;
+        }
+        meta = line.starts_with(kKey) && line != kKey ? line.substr(kKey.size()) : meta;
+    }
+    for (const std::string& part : split(trimmed(meta), ",")) {
+        if (part.starts_with(kOption)) {
+            return part.substr(kOption.size());
+        }
+    }
+    return {};
 }
 
 Lines resource_problems(const Guest& guest, const Sides& sides) {

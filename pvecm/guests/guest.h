@@ -39,14 +39,17 @@ struct Guest {
 // In the order of their ids. With a `node`, only those of that node.
 [[nodiscard]] std::vector<Guest> guests_in(const Files& files, const std::string& node = {});
 
-// Each storage and content type in which the guest has a volume, such as "local" and "iso". Like
-// the next functions, it includes snapshots and pending changes.
+// Each storage and content type in which the guest has a volume, such as "local" and "vm-vol".
+// Like the next functions, it includes snapshots and pending changes.
 [[nodiscard]] std::set<std::pair<std::string, std::string>> volumes_of(const Guest& guest,
                                                                        const Files& files);
 
 [[nodiscard]] std::set<std::string> bridges_of(const Guest& guest, const Files& files);
 // The lines of its configuration, without comments.
 [[nodiscard]] Lines settings_of(const Guest& guest, const Files& files);
+
+// The `uid` in its line `meta`, or empty. That of a snapshot or a pending change does not count.
+[[nodiscard]] std::string uid_of(const Guest& guest, const Files& files);
 
 // The mappings and CPU models that the guest would lose. Each line continues "guest 100 ".
 [[nodiscard]] Lines resource_problems(const Guest& guest, const Sides& sides);

@@ -15,7 +15,7 @@ constexpr std::string_view kMountPrefix = "/etc/pve/";
 constexpr std::string_view kGenerated =
     "priv/lock/* nodes/*/lrm_status* ha/manager_status* corosync.conf authkey.pub* "
     "priv/authkey.key pve-www.key pve-root-ca.pem priv/pve-root-ca.* nodes/*/pve-ssl.* "
-    "nodes/*/ssh_known_hosts priv/known_hosts";
+    "nodes/*/ssh_known_hosts priv/known_hosts cluster-id";
 
 constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kPurposes{
     {{"users, pools and permissions",
@@ -26,7 +26,9 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 10> kPurpose
      {"mappings", "mapping/*"},
      {"SDN", "sdn/*"},
      {"notifications", "notifications.cfg priv/notifications.cfg"},
-     {"settings", "datacenter.cfg status.cfg storage.cfg ceph.conf virtual-guest/*"},
+     {"settings",
+      "datacenter.cfg status.cfg storage.cfg ceph.conf multipath.cfg "
+      "multipath-overrides.conf virtual-guest/*"},
      {"keys and certificates", "priv/authorized_keys priv/acme/*"},
      {"guests of other nodes", "nodes/*/qemu-server/*.conf nodes/*/lxc/*.conf"}}};
 

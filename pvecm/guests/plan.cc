@@ -1,13 +1,16 @@
 #include "pvecm/guests/plan.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
+#include "cfs/core/tree/types.h"
 #include "pvecm/guests/consequences.h"
 #include "pvecm/guests/definitions.h"
 #include "pvecm/guests/firewall.h"
 #include "pvecm/guests/named_files.h"
 #include "pvecm/guests/storages.h"
+#include "pvecm/guests/used_ids.h"
 
 namespace pvecm::guests {
 
@@ -34,6 +37,15 @@ std::map<std::string, Guest> holders_in(const Files& files) {
     return holders;
 }
 
+std::multimap<std::string, Guest> guests_by_uid(const Files& files) {
+    std::multimap<std::string, Guest> guests;
+    for (const Guest& guest : guests_in(files)) {
+        guests.emplace(uid_of(guest, files), guest);
+    }
+    guests.erase("");
+    return guests;
+}
+
 std::string other_rules_text(const std::string& path) {
     return "would get other firewall rules. Make the cluster's " + path +
            " equal to this node's, or remove it if this node has none";
@@ -51,7 +63,10 @@ Lines missing_files_of(const Guest& guest, const Sides& sides) {
 class JoinPlanner {
   public:
     explicit JoinPlanner(const Sides& sides)
-        : sides_(sides), firewalls_(sides), holders_(holders_in(sides.cluster)) {}
+        : sides_(sides),
+          firewalls_(sides),
+          holders_(holders_in(sides.cluster)),
+          by_uid_(guests_by_uid(sides.cluster)) {}
 
     Plan run(const Arrived& arrived) {
         const std::vector<Guest> guests = guests_in(sides_.own, sides_.node);
@@ -59,6 +74,7 @@ class JoinPlanner {
         if (!arrived.files) {
             plan_storages(sides_, guests, plan_);
             plan_node_directory();
+            plan_used_ids();
             plan_.files_fit = plan_.problems.empty();
         }
         for (const Guest& guest : guests) {
@@ -115,8 +131,23 @@ class JoinPlanner {
         }
     }
 
+    void plan_used_ids() {
+        const std::string file(kUsedIdsFile);
+        const std::string_view theirs = text_of(sides_.cluster, file);
+        const std::string merged = merged_used_ids(text_of(sides_.own, file), theirs);
+        plan_.merges_used_ids = merged != merged_used_ids({}, theirs);
+        if (plan_.merges_used_ids && merged.size() > cfs::Limits{}.file_bytes_max) {
+            plan_.problems.push_back(file +
+                                     " would grow beyond 1 MiB. Replace this node's lines with "
+                                     "fewer, wider ranges");
+        } else if (plan_.merges_used_ids) {
+            plan_.taken.push_back("the ids that its guests have had, for " + file);
+        }
+    }
+
     void plan_guest(Guest guest) {
         Lines problems = id_problems(guest);
+        append(problems, uid_problems(guest));
         const std::string rules = guest.firewall_path();
         append(problems, firewalls_.problems(FirewallFile(text_of(sides_.own, rules))));
         append(problems, resource_problems(guest, sides_));
@@ -164,6 +195,20 @@ class JoinPlanner {
         return {};
     }
 
+    // A holder of the same id is this guest itself, or a problem already. A guest that has arrived
+    // from this node shared its uid before the join too.
+    [[nodiscard]] Lines uid_problems(const Guest& guest) const {
+        const auto [first, end] = by_uid_.equal_range(uid_of(guest, sides_.own));
+        for (const auto& [uid, other] : std::ranges::subrange(first, end)) {
+            if (other.id != guest.id && uid_of(other, sides_.own) != uid) {
+                return {"has the same uid as the cluster's guest " + other.id +
+                        ", so backup tools would take them for one. Remove uid=" + uid +
+                        " from the line meta of one of the two. Proxmox VE gives it a new one"};
+            }
+        }
+        return {};
+    }
+
     [[nodiscard]] Lines vnet_firewall_problems(const std::string& path) const {
         return differs(path, sides_) ? Lines{other_rules_text(path)}
                                      : firewalls_.problems(FirewallFile(text_of(sides_.own, path)));
@@ -179,7 +224,7 @@ class JoinPlanner {
         for (const auto& [path, text] : sides_.own) {
             const bool same = sides_.cluster.contains(path) && !differs(path, sides_);
             if (!same && !of_guests_.contains(path) && !plan_.files.contains(path) &&
-                path != kStorageFile && !is_generated(path)) {
+                path != kStorageFile && path != kUsedIdsFile && !is_generated(path)) {
                 const std::string_view purpose = purpose_of(path);
                 by_purpose[purpose.empty() ? "other files" : purpose].push_back(shown(path));
             }
@@ -191,8 +236,9 @@ class JoinPlanner {
 
     const Sides& sides_;
     Firewalls firewalls_;
-    std::map<std::string, Guest> holders_;  // the cluster's guests, by id
-    std::set<std::string> of_guests_;       // paths
+    std::map<std::string, Guest> holders_;      // the cluster's guests, by id
+    std::multimap<std::string, Guest> by_uid_;  // those of them that have a uid
+    std::set<std::string> of_guests_;           // paths
     Plan plan_;
 };
 
@@ -248,7 +294,10 @@ Files compared_part(const Files& cluster, const Files& own_paths) {
                       "storage.cfg ceph.conf firewall/cluster.fw user.cfg jobs.cfg vzdump.cron "
                       "replication.cfg ha/resources.cfg")) {
             part.emplace(path, text);
-        } else if (Guest::at(path) || path.ends_with(".fw")) {
+        } else if (const auto guest = Guest::at(path)) {
+            const std::string uid = uid_of(*guest, cluster);
+            part.emplace(path, uid.empty() ? "" : "meta: uid=" + uid + '\n');
+        } else if (path.ends_with(".fw")) {
             part.emplace(path, "");  // only that it exists matters
         }
     }

@@ -14,7 +14,8 @@ struct Plan {
     Lines problems;
     // To be written before the guests: the node's directory, storage.cfg and the storages' files.
     Files files;
-    bool files_fit = true;  // if not, nothing is to be written
+    bool merges_used_ids = false;  // the node has used ids that the cluster does not list
+    bool files_fit = true;         // if not, nothing is to be written
     // Those that the cluster lacks, and that no problem affects.
     std::vector<Guest> guests;
     // The ids of those that it has already, unchanged.

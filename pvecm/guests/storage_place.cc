@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "pvecm/guests/storage_types.h"
+
 namespace pvecm::guests {
 
 namespace {
@@ -11,33 +13,11 @@ namespace {
 constexpr std::string_view kHarmlessKeys =
     "content nodes disable format options bwlimit preallocation prune-backups maxfiles "
     "max-protected-backups username domain smbversion fingerprint encryption-key master-pubkey "
-    "krbd fuse sparse blocksize nowritecache mkdir create-base-path create-subdirs";
+    "krbd fuse sparse blocksize nowritecache mkdir create-base-path create-subdirs "
+    "fast-io-fail-tmo";
 constexpr std::string_view kOffByDefault =
     "shared snapshot-as-volume-chain is_mountpoint nocow saferemove tagged_only";
-constexpr std::string_view kAlwaysShared =
-    "nfs cifs glusterfs iscsi iscsidirect rbd cephfs zfs pbs";
-
-// Types that can show the same volumes, and the keys that say where on a server those are.
-struct Family {
-    std::string_view types;
-    std::string_view keys;
-};
-constexpr std::array kFamilies{Family{"dir btrfs", "path"},
-                               Family{"lvm", "vgname"},
-                               Family{"lvmthin", "vgname thinpool"},
-                               Family{"zfspool", "pool"},
-                               Family{"nfs", "export"},
-                               Family{"cifs", "share subdir"},
-                               Family{"glusterfs", "volume"},
-                               Family{"iscsi iscsidirect", "target"},
-                               Family{"zfs", "pool"},
-                               Family{"rbd", "pool namespace"},
-                               Family{"cephfs", "fs-name subdir"},
-                               Family{"pbs", "datastore namespace"}};
-
-// The types whose volumes are files, block devices, and Ceph images.
-constexpr std::array kVolumeForms{"dir btrfs nfs cifs glusterfs cephfs",
-                                  "lvm lvmthin zfspool zfs iscsi iscsidirect", "rbd"};
+constexpr std::string_view kDefaultNvmePort = ":4420";
 
 using Settings = std::map<std::string, std::string>;
 
@@ -52,23 +32,27 @@ std::string one_spelling(const std::string& key, const std::string& value) {
     if (value.starts_with('/')) {
         return '/' + joined(split(value, "/"), "/");
     }
-    Lines words = split(value, key == "monhost" ? " ,;" : "");
+    Lines words = split(value, is_one_of(key, "monhost portals") ? " ,;" : "");
+    for (std::string& word : words) {
+        if (key == "portals" && word.ends_with(kDefaultNvmePort)) {
+            word.resize(word.size() - kDefaultNvmePort.size());
+        }
+    }
     std::ranges::sort(words);
     return joined(words, " ");
 }
 
 Settings settings_that_matter(const Section& storage) {
-    Settings settings;
-    if (storage.type == "rbd") {
-        settings["pool"] = "rbd";
-    }
+    const StorageType& type = type_of(storage);
+    const bool always_shared = type.access == Access::kServer || type.access == Access::kCeph;
+    Settings settings{{"pool", std::string(type.default_pool)}};
     for (const auto& [key, value, end] : storage.properties) {
         settings[key] = one_spelling(key, value);
     }
     std::erase_if(settings, [&](const auto& setting) {
         const auto& [key, value] = setting;
         return value.empty() || is_one_of(key, kHarmlessKeys) ||
-               (key == "shared" && is_one_of(storage.type, kAlwaysShared)) ||
+               (key == "shared" && always_shared) ||
                (key == "mountpoint" && value == '/' + storage.value("pool"));
     });
     return settings;
@@ -83,10 +67,9 @@ bool names_server(const std::string& key) {
 // All but the server. Of an unknown type, every setting counts except the mount point.
 Lines place_on_server(const Section& storage) {
     Settings settings = settings_that_matter(storage);
-    const auto* family = std::ranges::find_if(
-        kFamilies, [&](const Family& one) { return is_one_of(storage.type, one.types); });
-    Lines place{family != kFamilies.end() ? std::string(family->types) : storage.type};
-    if (family == kFamilies.end()) {
+    const StorageType& type = type_of(storage);
+    Lines place{type.place_keys.empty() ? storage.type : std::string(type.family())};
+    if (type.place_keys.empty()) {
         std::erase_if(settings, [](const auto& setting) {
             return names_server(setting.first) || is_one_of(setting.first, "path shared");
         });
@@ -95,8 +78,8 @@ Lines place_on_server(const Section& storage) {
         }
         return place;
     }
-    for (const std::string& key : split(family->keys, " ")) {
-        const std::string value = storage.type == "cifs" ? lowered(settings[key]) : settings[key];
+    for (const std::string& key : split(type.place_keys, " ")) {
+        const std::string value = type.place_ignores_case ? lowered(settings[key]) : settings[key];
         std::ranges::copy(split(value, "/"), std::back_inserter(place));
     }
     return place;
@@ -127,7 +110,7 @@ std::set<std::string> servers_of(const Section& storage, const Files& files, con
         std::ranges::copy(split(names_server(key) ? value : "", " ,;"),
                           std::back_inserter(servers));
     }
-    if (servers.empty() && is_one_of(storage.type, "rbd cephfs")) {
+    if (servers.empty() && type_of(storage).access == Access::kCeph) {
         servers = ceph_monitors(files);
     }
     std::set<std::string> all;
@@ -148,62 +131,39 @@ bool is_served_here(const std::set<std::string>& servers, const Sides& sides) {
 
 // Whether `remote` names the directory or pool of `local`.
 bool is_export_of(const Section& remote, const Section& local) {
-    const auto same = [&](const char* remote_key, const char* local_key) {
-        return split(remote.value(remote_key), "/") == split(local.value(local_key), "/");
+    const auto place = [](const Section& storage) {
+        return split(storage.value(type_of(storage).place_keys), "/");
     };
-    return (remote.type == "nfs" && is_one_of(local.type, "dir btrfs") && same("export", "path")) ||
-           (remote.type == "zfs" && local.type == "zfspool" && same("pool", "pool"));
+    return is_local(local) && type_of(remote).exports == type_of(local).family() &&
+           place(remote) == place(local);
 }
 
 // An unknown type may have volumes of any form.
 bool may_share_volumes(const Section& one, const Section& other) {
-    const auto form_of = [](const Section& storage) {
-        return std::ranges::find_if(
-            kVolumeForms, [&](const char* types) { return is_one_of(storage.type, types); });
-    };
-    return form_of(one) == form_of(other) || form_of(one) == kVolumeForms.end() ||
-           form_of(other) == kVolumeForms.end();
+    const std::array forms{type_of(one).form, type_of(other).form};
+    return forms[0] == forms[1] || std::ranges::contains(forms, VolumeForm::kUnknown);
+}
+
+bool is_shared_mount(const Section& storage) {
+    return type_of(storage).may_be_mount && storage.has_on("shared");
 }
 
 // A share has a name of its own, NFS 4 has a root of its own, and a shared directory may be a mount
 // of anything.
 bool may_be_one_place(const Section& one, const Section& other, bool one_machine) {
     if (is_local(one) && is_local(other)) {
-        return one.type == "dir" && other.type == "dir" && one.has_on("shared") &&
-               other.has_on("shared");
+        return is_shared_mount(one) && is_shared_mount(other);
     }
     const bool named_alike =
         lowered(place_on_server(one).back()) == lowered(place_on_server(other).back());
     if (one.type == other.type) {
-        return one.type == "nfs" && one_machine && named_alike;
+        return type_of(one).has_virtual_root && one_machine && named_alike;
     }
-    const auto is_mount = [](const Section& storage) {
-        return storage.type == "dir" && storage.has_on("shared");
-    };
     return may_share_volumes(one, other) &&
-           (one_machine || named_alike || is_mount(one) || is_mount(other));
+           (one_machine || named_alike || is_shared_mount(one) || is_shared_mount(other));
 }
 
 }  // namespace
-
-bool is_local(const Section& storage) {
-    return is_one_of(storage.type, "dir btrfs lvm lvmthin zfspool");
-}
-
-std::string content_of(const Section& storage) {
-    if (storage.find("content") != nullptr) {
-        return storage.value("content");
-    }
-    if (is_one_of(storage.type, "pbs cephfs esxi")) {
-        return storage.type == "esxi" ? "import" : "backup";
-    }
-    return storage.type == "lvm" || is_one_of(storage.type, kAlwaysShared) ? "images"
-                                                                           : "images,rootdir";
-}
-
-bool holds_disks(const Section& storage) {
-    return is_one_of("images", content_of(storage)) || is_one_of("rootdir", content_of(storage));
-}
 
 std::string settings_text(const Section& storage) {
     Lines parts{storage.type};

@@ -8,12 +8,6 @@
 
 namespace pvecm::guests {
 
-// Whether it is on a disk or in a directory of each node, and has no server.
-[[nodiscard]] bool is_local(const Section& storage);
-// The list `content`, or the default of its type.
-[[nodiscard]] std::string content_of(const Section& storage);
-[[nodiscard]] bool holds_disks(const Section& storage);
-
 // The type and all settings that are not known to be harmless, in one spelling. For example:
 // "lvmthin, thinpool data, vgname pve".
 [[nodiscard]] std::string settings_text(const Section& storage);

@@ -5,6 +5,7 @@
 
 #include "pvecm/guests/named_files.h"
 #include "pvecm/guests/storage_place.h"
+#include "pvecm/guests/storage_types.h"
 #include "totem/core/quoting.h"
 
 namespace pvecm::guests {
@@ -61,7 +62,7 @@ class StorageMerge {
   private:
     void merge(const std::string& name, const Section& own) {
         const auto theirs = theirs_.find(name);
-        if (is_one_of(own.type, "rbd cephfs") && own.find("monhost") == nullptr &&
+        if (type_of(own).access == Access::kCeph && own.find("monhost") == nullptr &&
             text_of(sides_.own, "ceph.conf") != text_of(sides_.cluster, "ceph.conf")) {
             refuse(name,
                    "is in this node's own Ceph cluster, whose ceph.conf cannot come along. Move "
@@ -206,7 +207,7 @@ class StorageMerge {
             }
         };
         warn("prune-backups", "the next backup may delete older ones");
-        if (theirs.type == "pbs") {
+        if (type_of(theirs).user_owns_backups) {
             warn("username", "backups fail until that user owns the older ones");
         }
     }
@@ -306,16 +307,27 @@ class StorageMerge {
         }
         warn_of_backup_settings(name, theirs);
         const bool off = theirs.has_on("disable");
-        for (const std::string& content : split(content_of(own), ", ")) {
-            if (content != "none" && (off || !is_one_of(content, content_of(theirs)))) {
-                lose(name, content, off ? "is disabled" : "does not allow that");
+        const Lines allowed = off ? Lines{} : expanded_content(content_of(theirs));
+        for (const std::string& content : split(content_of(own), " ,;")) {
+            Lines lost = expanded_content(content);
+            const auto kept = std::erase_if(
+                lost, [&](const std::string& one) { return std::ranges::contains(allowed, one); });
+            if (!lost.empty()) {
+                lose(name, lost,
+                     "holds '" + (kept == 0 ? content : joined(lost)) + "' here, but " +
+                         (off ? "is disabled" : "does not allow that") + " in the cluster");
             }
         }
     }
 
-    void lose(const std::string& name, const std::string& content, const std::string& why) {
-        const std::string text = "holds '" + content + "' here, but " + why + " in the cluster";
-        if (const Lines& users = users_[name][content]; users.empty()) {
+    void lose(const std::string& name, const Lines& contents, const std::string& text) {
+        Lines users;
+        for (const std::string& content : contents) {
+            std::ranges::copy_if(
+                users_[name][content], std::back_inserter(users),
+                [&](const std::string& id) { return !std::ranges::contains(users, id); });
+        }
+        if (users.empty()) {
             plan_.notes.push_back("storage '" + name + "' " + text);
         } else {
             refuse(name, text + ". Change that there with pvesm set, for guest " + joined(users));

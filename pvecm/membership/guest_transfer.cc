@@ -19,6 +19,7 @@
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/guests/named_files.h"
 #include "pvecm/guests/storages.h"
+#include "pvecm/guests/used_ids.h"
 #include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
@@ -156,7 +157,8 @@ Error GuestTransfer::put_file(const std::string& path, const std::string& text) 
     }
     const std::filesystem::path staged = target.parent_path() / guests::kStagedPrefix;
     Error error = stage(path, text, staged);
-    const unsigned flags = path == guests::kStorageFile ? 0 : RENAME_NOREPLACE;
+    const bool is_merged = path == guests::kStorageFile || path == guests::kUsedIdsFile;
+    const unsigned flags = is_merged ? 0 : RENAME_NOREPLACE;
     if (const int failure = error ? 0 : rename_staged(staged, target, flags); failure != 0) {
         error = cannot_write(path, failure);
     }

@@ -1,21 +1,24 @@
 #include "pvecm/membership/kept_guests.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <ostream>
 #include <system_error>
 
 #include "pvecm/cluster_lock.h"
 #include "pvecm/guests/storages.h"
+#include "pvecm/guests/used_ids.h"
 #include "pvecm/membership/guest_transfer.h"
 #include "pvecm/membership/local_state.h"
 #include "pvecm/offline/node_check.h"
+#include "totem/process/read_file.h"
 
 namespace pvecm::membership {
 
 namespace {
 
 // For so long, Proxmox VE may hold a lock.
-constexpr std::chrono::seconds kStorageLockTimeout{60};
+constexpr std::chrono::seconds kFileLockTimeout{60};
 
 guests::Plan plan_on_host(Context& context, guests::Sides sides, const guests::Arrived& arrived) {
     sides.resolve = [&context](const std::string& name) {
@@ -44,6 +47,23 @@ Error put_shared_files(const GuestTransfer& transfer, const guests::Files& files
         }
     }
     return std::nullopt;
+}
+
+// Each new guest needs this lock, so it is held only for the write, and the file is read again.
+Error put_used_ids(Context& context, const GuestTransfer& transfer, const guests::Files& own) {
+    const std::string path(guests::kUsedIdsFile);
+    const auto lock = ClusterLock::take({mount_of(context), "file-virtual-guest_used-guest-ids",
+                                         context.lock_path + ".used-ids", context.var_lib},
+                                        context.err, kFileLockTimeout);
+    if (!lock) {
+        return lock.error();
+    }
+    const auto theirs = totem::process::read_file(mount_of(context) / path);
+    if (!theirs && theirs.error() != ENOENT) {
+        return "cannot read " + path + ": " + totem::process::read_file_problem(theirs.error());
+    }
+    return transfer.put_file(
+        path, guests::merged_used_ids(guests::text_of(own, path), theirs ? *theirs : ""));
 }
 
 }  // namespace
@@ -108,7 +128,7 @@ Error bring_guests(Context& context, Message& journal, std::ostream& out) {
     }
     auto lock = ClusterLock::take(
         {mount_of(context), "file-storage_cfg", context.lock_path + ".storage", context.var_lib},
-        context.err, kStorageLockTimeout);
+        context.err, kFileLockTimeout);
     const TreeResult current = lock ? running_tree(context) : totem::Unexpected{lock.error()};
     if (!current) {
         return current.error();
@@ -133,6 +153,9 @@ Error bring_guests(Context& context, Message& journal, std::ostream& out) {
     Error error = transfer.save_journal();
     report_departed(journal, cluster, out);
     error = error ? error : put_shared_files(transfer, plan.files, std::move(*lock));
+    if (!error && plan.files_fit && plan.merges_used_ids) {
+        error = put_used_ids(context, transfer, own);
+    }
     if (!error && plan.files_fit) {
         journal.set("files_arrived", "1");  // it is saved before the first guest arrives
         error = transfer.put_guests(plan.guests, own);

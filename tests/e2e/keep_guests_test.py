@@ -148,6 +148,22 @@ class Joins(KeepGuests):
         self.put(2, {"storage.cfg": OWN["storage.cfg"] + "\ndir: tank\n\tpath /tank\n"})
         self.assertIn("storage 'tank' is the cluster's storage 'shared' under another name", self.refused(*ADD))
 
+    def test_uids_are_compared_and_used_ids_are_merged_under_their_lock(self):
+        lab = self.prepare()
+        ids, lock = "virtual-guest/used-guest-ids", "/etc/pve/priv/lock/file-virtual-guest_used-guest-ids"
+        meta = "meta: ctime=1,rtime=2,uid=abcdefghijklmnopqrst\n"
+        self.put(1, {ids: "102-105\n", "nodes/node1/lxc/105.conf": meta})
+        self.put(2, {ids: "100-101\n200\n", "nodes/node2/lxc/200.conf": meta})
+        self.assertIn("guest 200 has the same uid as the cluster's guest 105", self.refused(*ADD))
+        self.put(2, {"nodes/node2/lxc/200.conf": "meta: ctime=1\n"})
+        self.kill_at(lock, "mkdir")
+        self.assert_files(1, {ids: "102-105\n"})
+        self.put(1, {ids: "102-106\n"})
+        lab.shell(2, COMMAND)
+        self.assert_joined()
+        self.assert_files(1, {ids: "100-106\n200\n"})
+        lab.shell(1, "test ! -e " + lock)
+
     def test_refusals_and_then_the_join_of_the_guide(self):
         lab = self.prepare()
         self.assertIn("To take them along, add -keep-guests", self.refused("add", "node1"))
