@@ -22,6 +22,7 @@ constexpr std::string_view kSdnKeys = "nodes node exitnodes exitnodes-primary";
 
 constexpr auto kPlaces = std::to_array<Place>({
     {"storage.cfg", Syntax::kNodeList, "nodes", Action::kEdit},
+    {"multipath.cfg", Syntax::kNodeList, "nodes", Action::kEdit},
     {"ha/groups.cfg", Syntax::kNodeList, "nodes", Action::kEdit},
     {"ha/rules.cfg", Syntax::kNodeList, "nodes", Action::kEdit},
     {"jobs.cfg", Syntax::kNodeList, "node", Action::kEdit},

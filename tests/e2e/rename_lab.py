@@ -29,6 +29,7 @@ FILES = {
 }
 MORE_FILES = {
     "ha/groups.cfg": "group: node2\n\tnodes node22,NAME:1\n",
+    "multipath.cfg": "wwid: 3600a0980\n\talias node2\n\tnodes node1,NAME\n",
     "jobs.cfg": "vzdump: nightly\n\tnode NAME\n\tstorage node2\n",
     "vzdump.cron": "0 1 * * *           root vzdump 200 --node NAME --storage node2\n",
     "replication.cfg": "local: 200-0\n\ttarget node1\n\tsource NAME\n",

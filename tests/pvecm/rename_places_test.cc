@@ -43,6 +43,11 @@ TEST(RenamePlaces, AStorageKeepsItsNameAndItsOtherNodes) {
                 "dir: b\n\tpath /mnt/pve\n\tnodes PVE,pve2\n\ndir: c\n\tnodes % # was pve\n");
 }
 
+TEST(RenamePlaces, AMultipathLunKeepsItsAlias) {
+    expect_edit("multipath.cfg",
+                "wwid: 3600a0980\n\talias pve\n\tnodes pve2,%\n\nwwid: nvme.8086:pve\n\tnodes %\n");
+}
+
 TEST(RenamePlaces, HaKeepsPriorities) {
     expect_edit("ha/groups.cfg", "group: pve\n\tcomment nodes pve\n\tnodes pve2:1,%:20\n");
     expect_edit("ha/rules.cfg", "node-affinity: pve\n\tresources vm:100\n\tnodes %:2,pve2\n");

@@ -291,6 +291,13 @@ TEST_F(Rename, DelnodeListsWhatNamesANodeThatIsGone) {
                   error);
 }
 
+TEST_F(Rename, DelnodeListsTheLunsOfTheNode) {
+    put("pve/multipath.cfg", "wwid: 36001\n\talias gone\n\nwwid: 36002\n\tnodes uno,gone\n");
+    const std::string said = refusal({"delnode", "gone"});
+    EXPECT_PRED2(says, said, "multipath.cfg:5: nodes uno,gone (in 36002)");
+    EXPECT_FALSE(says(said, "alias"));
+}
+
 TEST_F(Rename, DelnodeListsWhereTheNodeIsAServer) {
     put("pve/storage.cfg",
         "nfs: gone\n\tserver Gone.example.com\n\texport /gone\n\n"
