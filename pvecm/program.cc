@@ -36,6 +36,13 @@ bool pmxcfs_is_in_charge(const Context& context) {
     return std::filesystem::read_symlink(context.units + "/cfsd.service", ignored) == "/dev/null";
 }
 
+// What Proxmox's program cannot do in our place. `values` is null if the words are invalid.
+bool needs_cfsd(const Command& command, const Values* values) {
+    return command.name == "leave" || command.name == "rename" ||
+           command.name == "qdevice repair" ||
+           (values != nullptr && values->find("archive") != nullptr);
+}
+
 int complain(Context& context, const std::string& error, const Names& nearest) {
     context.err << "ERROR: " << error << (nearest.empty() ? "\n" : "\nDid you mean:\n");
     for (const std::string_view name : nearest) {
@@ -93,6 +100,29 @@ int complain_of_group(Context& context, const FoundCommands& found,
         all);
 }
 
+// The words that name a command which we lack: the first, or two in one of our groups. Otherwise
+// empty.
+std::span<const std::string> foreign_name(std::span<const std::string> words) {
+    std::size_t count = 1;
+    for (const Command& command : commands()) {
+        if (!first_word(command).starts_with(words[0])) {
+            continue;
+        }
+        if (words.size() < 2 || second_word(command).empty() ||
+            second_word(command).starts_with(words[1])) {
+            return {};
+        }
+        count = 2;
+    }
+    return words[count - 1].starts_with('-') ? words.first(0) : words.first(count);
+}
+
+// A later Proxmox VE may add commands. It is asked first, so that a typing error gets our hints.
+bool only_proxmox_knows(const Proxmox& proxmox, std::span<const std::string> words) {
+    const auto name = foreign_name(words.subspan(words.size() > 1 && words[0] == "help" ? 1 : 0));
+    return !name.empty() && proxmox.may_know(name);
+}
+
 }  // namespace
 
 FoundCommands find_commands(Context& context, std::span<const std::string> words) {
@@ -146,6 +176,10 @@ int run_program(Context& context, std::span<const std::string> words) {
         context.out << "Quorate pvecm " QUORATE_RELEASE "\n";
         return kDone;
     }
+    const auto proxmox = Proxmox::of(context);
+    if (proxmox && only_proxmox_knows(*proxmox, words)) {
+        return proxmox->run({words.begin(), words.end()}, context.err);
+    }
     const std::array<std::string, 1> help{"help"};
     const FoundCommands found = find_commands(
         context, is_help_option(words.front()) ? std::span<const std::string>{help} : words);
@@ -167,17 +201,14 @@ int run_program(Context& context, std::span<const std::string> words) {
         context.err << "please run as root\n";
         return kFailed;
     }
-    if (const auto proxmox = Proxmox::of(context); proxmox && pmxcfs_is_in_charge(context)) {
-        const bool only_ours = command.name == "leave" || command.name == "rename" ||
-                               command.name == "qdevice repair" ||
-                               (values && values->find("archive") != nullptr);
-        if (!only_ours && std::ranges::count(kProxmoxCommands, command.name) != 0) {
-            return proxmox->run({words.begin(), words.end()}, context.err);
-        }
-        if (only_ours) {
+    if (proxmox && pmxcfs_is_in_charge(context)) {
+        if (needs_cfsd(command, values ? &*values : nullptr)) {
             context.err
                 << "pmxcfs still serves /etc/pve on this node. Run 'quorate-move to-cfsd' first\n";
             return kFailed;
+        }
+        if (std::ranges::count(kProxmoxCommands, command.name) != 0) {
+            return proxmox->run({words.begin(), words.end()}, context.err);
         }
     }
     if (!values) {

@@ -53,6 +53,14 @@ std::optional<Proxmox> Proxmox::of(const Context& context) {
                                          : std::optional{Proxmox{context.proxmox_pvecm}};
 }
 
+bool Proxmox::may_know(std::span<const std::string> name) const {
+    constexpr std::chrono::seconds kHelpTimeout{30};
+    std::vector<std::string> words{program_, "help"};
+    words.insert(words.end(), name.begin(), name.end());
+    const auto help = run_to_end(words, kHelpTimeout);
+    return help || !help.error().contains("unknown command");
+}
+
 int Proxmox::run(std::vector<std::string> words, std::ostream& err,
                  const std::optional<std::string>& input) const {
     const bool unattended =

@@ -6,6 +6,7 @@
 
 #include <optional>
 #include <ostream>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +21,10 @@ class Proxmox {
     [[nodiscard]] static std::string find_program();
     // None on a machine without Proxmox VE.
     [[nodiscard]] static std::optional<Proxmox> of(const Context& context);
+
+    // `name` has the words of a command, such as "ca". If Proxmox's program fails for another
+    // reason, the answer is yes: running the command then shows that error.
+    [[nodiscard]] bool may_know(std::span<const std::string> name) const;
 
     // These run Proxmox's command with the caller's streams, and return its exit status.
     // `input`, if any, takes the place of the caller's. They get no unattended terminal.

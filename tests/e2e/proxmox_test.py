@@ -20,6 +20,13 @@ ExecStartPre=cp /etc/pve/local/pve-ssl.pem /run/%N.pem
 ExecStart=sleep infinity
 ExecReload=cp /etc/pve/local/pve-ssl.pem /run/%N.pem
 """
+LATER_PVECM = """#!/bin/sh
+case $* in
+    'help ca' | 'help qdevice later') echo "USAGE: pvecm $2" ;;
+    ca* | 'help ca rotate' | 'qdevice later '*) printf %s, "$@"; cat; exit 7 ;;
+    *) echo "ERROR: unknown command '$2'" >&2; exit 255 ;;
+esac
+"""
 
 
 class ProxmoxNodes(machines.MachinesTest):
@@ -91,6 +98,18 @@ class ProxmoxNodes(machines.MachinesTest):
         lab.shell(1, "rm " + stale)
         status, _, err = lab.attempt(1, "pvecm", "preflight", "10.99.0.2")
         self.assertIn(status, (0, 1), err)  # a busy machine may fail the limit of the round trip
+
+    def test_proxmox_runs_the_commands_that_only_it_knows(self):
+        lab = self.proxmox(1)
+        lab.write(1, TOOLS + "/pvecm.distrib", LATER_PVECM, "755")
+        for command in "ca rotate", "ca", "help ca rotate", "qdevice later --force 1":
+            self.assertEqual(lab.attempt(1, "pvecm", *command.split(), typed="input"),
+                             (7, command.replace(" ", ",") + ",input", ""))
+        for command, ours in (("stauts", "Did you mean:\n  status"), ("qdevice sxtup", "  qdevice repair"),
+                              ("help stauts", "Did you mean"), ("qdevice", "incomplete"), ("c", "pvecm create")):
+            status, out, err = lab.attempt(1, "pvecm", *command.split())
+            self.assertEqual((status, out), (255, ""), command)
+            self.assertIn(ours, err)
 
     def test_while_pmxcfs_is_in_charge_proxmox_runs_its_own_commands(self):
         lab = self.proxmox(1)
