@@ -388,6 +388,24 @@ TEST_F(VoteQuorumTest, DeviceRecordBeforeOwnRecordIsRefused) {
     EXPECT_EQ(node.votes.ballot().device_votes(), 1U);
 }
 
+// corosync 3.2 sends it, without any bytes, whenever its quorum device unregisters.
+TEST_F(VoteQuorumTest, ExtraInfoOfADeviceIsIgnored) {
+    cluster.start_all(3);
+    cluster.form(ids({1, 2, 3}));
+    TestNode& node = cluster.at(1);
+    const auto notices_after = [&](std::size_t size, std::uint32_t length) {
+        std::vector<std::byte> message(24 + size);
+        totem::group::StructWriter(message).u32(20, length);
+        take_notices(node);
+        cluster.inject(NodeId{2}, 4, message, ids({1}));
+        return take_notices(node);
+    };
+    EXPECT_TRUE(notices_after(0, 0).empty());
+    EXPECT_TRUE(notices_after(4096, 4096).empty());
+    EXPECT_EQ(notices_after(4097, 4097), std::vector{Notice::Kind::kMalformedMessage});
+    EXPECT_EQ(notices_after(0, 1), std::vector{Notice::Kind::kMalformedMessage});
+}
+
 // A node that joins as a member of a foreign mind: any bytes, any function, in any phase.
 TEST_F(VoteQuorumTest, RubbishFromTheRing) {
     cluster.start_all(3);

@@ -120,4 +120,11 @@ Result<DeviceRename, std::string_view> decode_device_rename(std::span<const std:
     return DeviceRename{*std::move(from), *std::move(to)};
 }
 
+bool is_device_extra_info(std::span<const std::byte> message) {
+    constexpr std::size_t kFixedBytes = kHeaderBytes + 8;
+    constexpr std::size_t kInfoBytesMax = 4096;
+    return message.size() >= kFixedBytes && message.size() <= kFixedBytes + kInfoBytesMax &&
+           StructReader(message).u32(20) == message.size() - kFixedBytes;
+}
+
 }  // namespace votequorum

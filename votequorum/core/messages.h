@@ -22,6 +22,7 @@ enum class Function : std::uint16_t {
     kReconfigure = 1,
     kDeviceRegister = 2,
     kDeviceReconfigure = 3,
+    kDeviceExtraInfo = 4,  // from corosync 3.2
 };
 
 // Flags of a nodeinfo.
@@ -96,5 +97,7 @@ using DeviceRenameBody = std::array<std::byte, 512>;
     std::span<const std::byte> message);
 [[nodiscard]] totem::Result<DeviceRename, std::string_view> decode_device_rename(
     std::span<const std::byte> message);
+// Bytes about the sender's quorum device, which only corosync's own clients can ask for.
+[[nodiscard]] bool is_device_extra_info(std::span<const std::byte> message);
 
 }  // namespace votequorum

@@ -189,6 +189,11 @@ void VoteQuorum::on_message(NodeId sender, std::uint16_t function, const FrameRe
         case Function::kDeviceReconfigure:
             on_device_rename(sender, message, out);
             break;
+        case Function::kDeviceExtraInfo:  // it has no effect on votes
+            if (!is_device_extra_info(message.bytes())) {
+                malformed(sender, Function::kDeviceExtraInfo, "size of extra device info", out);
+            }
+            break;
         default:
             malformed(sender, static_cast<Function>(function), "no such function", out);
             break;
