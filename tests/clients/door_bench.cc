@@ -153,7 +153,8 @@ Trip tracking() {
 
 Trip counting_votes() {
     votequorum_handle_t handle = 0;
-    if (!done([&] { return votequorum_initialize(&handle, nullptr); })) {
+    votequorum_callbacks_t callbacks{};
+    if (!done([&] { return votequorum_initialize(&handle, &callbacks); })) {
         return {};
     }
     return [handle] {

@@ -59,7 +59,8 @@ class Facts {
     Facts() {
         must("cmap_initialize", [&] { return cmap_initialize(&map_); });
         must("corosync_cfg_initialize", [&] { return corosync_cfg_initialize(&cfg_, nullptr); });
-        must("votequorum_initialize", [&] { return votequorum_initialize(&votes_, nullptr); });
+        votequorum_callbacks_t none{};
+        must("votequorum_initialize", [&] { return votequorum_initialize(&votes_, &none); });
         quorum_callbacks_t callbacks{};
         callbacks.quorum_notify_fn = [](quorum_handle_t handle, std::uint32_t quorate,
                                         std::uint64_t ring, std::uint32_t count,
