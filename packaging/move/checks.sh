@@ -114,6 +114,24 @@ check_configurations() {
     done
 }
 
+# With upstream's defaults, corosync 3.2 has a cipher and a hash that the file does not name. totemd has none.
+check_default_encryption() {
+    local node said index
+    [[ ! $(option secauth) && ! ($(option crypto_cipher) && $(option crypto_hash)) ]] || return 0
+    for node in "${nodes[@]}"; do
+        [[ ${fact[$node.id]-} && ${fact[$node.package]-} != quorate* ]] || continue
+        if ! said=$(on "$node" corosync -v 2>&1); then
+            problem "$node: corosync -v fails, so it is unknown whether the ring is encrypted: $said"
+        elif [[ $said == *enforce_encryption* ]]; then
+            problem "$node: this corosync encrypts although corosync.conf has no secauth line. totemd would not, and" \
+                "could not join. Add 'secauth: on' to the section totem on all nodes. That needs no restart."
+            for index in "${!notes[@]}"; do # totemd's own advice is the opposite
+                [[ ${notes[index]} != *"assuming 'secauth: off'"* ]] || unset 'notes[index]'
+            done
+        fi
+    done
+}
+
 # cfsd is read-only beside an older release, and cannot recognise one that runs on corosync.
 check_releases() {
     local node
@@ -128,6 +146,7 @@ check_package() {
     check_releases
     ask_nodes ask_apt "$target" "$package $version"
     check_configurations
+    check_default_encryption
     if [[ $package == quorate ]]; then
         ! any proxmox yes || check_files
         check_pve_cluster_runs

@@ -66,6 +66,24 @@ class Decisions(unittest.TestCase):
         self.assertEqual(done.stderr, "", done.stdout)
         return done.stdout.strip()
 
+    def test_a_corosync_that_encrypts_by_default_needs_a_secauth_line(self):
+        def problems(totem="", corosync="echo Built-in features: enforce_encryption pie", package="corosync"):
+            self.write("corosync.conf", "totem {\r\n# secauth: on\r\n%s\r\n}\r\n" % totem)
+            return self.shell('on() { %s; }; fact[n1.id]=1 fact[n1.package]=%s\n'
+                              'remark "$(<"$work/note")"; check_default_encryption; echo "${problems[*]}" "${notes[@]}"'
+                              % (corosync, package))
+
+        self.write("note", "assuming 'secauth: off'")
+        self.assertNotIn("secauth: off", problems())
+        self.write("note", "")
+        for totem in "", "crypto_hash: sha512":
+            self.assertRegex(problems(totem), "^n1: this corosync encrypts.*Add 'secauth: on'")
+        self.assertIn("corosync -v fails", problems(corosync="false"))
+        self.assertEqual(problems(corosync="echo Built-in features: unencrypted udpu pie"), "")
+        self.assertEqual(problems("secauth: on"), "")
+        self.assertEqual(problems("crypto_cipher: aes128\ncrypto_hash: sha1"), "")
+        self.assertEqual(problems(package="quorate"), "")
+
     def test_the_unit_of_a_kept_pmxcfs_runs_it_under_its_own_name_once_the_link_exists(self):
         self.write("lib/systemd/system/pve-cluster.service.distrib", "ExecStart=/usr/bin/pmxcfs\n")
         self.write("etc/systemd/system/other.service", "")
