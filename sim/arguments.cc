@@ -5,7 +5,9 @@
 #include "sim/ask/quantity_options.h"
 #include "sim/experiment/story.h"
 #include "sim/model/timers.h"
+#include "sim/scenario/scenario.h"
 #include "sim/scenario/units.h"
+#include "totem/process/number_option.h"
 
 namespace sim {
 
@@ -18,12 +20,13 @@ using ask::parse_loss;
 using ask::parse_positive_time;
 using ask::parse_round_trip;
 using ask::parse_yes_or_no;
+using totem::process::add_number;
 
 void add_output_options(CLI::App& command, Arguments& arguments) {
     command.add_flag("--json", arguments.json, "print JSON instead of the summary");
     command.add_option("--report", arguments.report, "also write a page with charts")
         ->type_name("FILE.html");
-    command.add_option("--jobs", arguments.request.jobs, "runs at a time; default: all processors")
+    add_number(command, "--jobs", arguments.request.jobs, "runs at a time; default: all processors")
         ->check(CLI::Range(1U, 1024U).description(""))
         ->type_name("N");
 }
@@ -48,7 +51,7 @@ void add_cluster_options(CLI::App& command, Arguments& arguments, CLI::Option* n
     command.add_option("--config", setup.config, "the cluster's corosync.conf, instead of --nodes")
         ->type_name("FILE")
         ->excludes(nodes);
-    command.add_option("--networks", setup.networks, "networks between the nodes; default 1")
+    add_number(command, "--networks", setup.networks, "networks between the nodes; default 1")
         ->check(CLI::Range(1U, kNetworksMax).description(""))
         ->type_name("N")
         ->excludes("--config");
@@ -71,7 +74,7 @@ void add_cluster_options(CLI::App& command, Arguments& arguments, CLI::Option* n
                  "messages of the whole cluster; default 10/s");
     add_quantity(command, "--writes 2/s", setup.workload.writes_per_second, parse_rate,
                  "file writes of the whole cluster; default 2/s");
-    command.add_option("--seed", setup.seed, "decides losses, jitter and moments; default 1")
+    add_number(command, "--seed", setup.seed, "decides losses, jitter and moments; default 1")
         ->check(
             CLI::Range(std::int64_t{0}, std::numeric_limits<std::int64_t>::max()).description(""))
         ->type_name("N");
@@ -82,10 +85,9 @@ void add_cluster_options(CLI::App& command, Arguments& arguments, CLI::Option* n
 // For the commands that have one cluster on one set of links.
 void add_one_cluster_options(CLI::App& command, Arguments& arguments) {
     ask::Setup& setup = arguments.setup;
-    CLI::Option* nodes =
-        command
-            .add_option("--nodes", setup.nodes, "2 to 128 nodes with corosync's default timeouts")
-            ->type_name("N");
+    CLI::Option* nodes = add_number(command, "--nodes", setup.nodes,
+                                    "2 to 128 nodes with corosync's default timeouts")
+                             ->type_name("N");
     CLI::Option* latency = add_quantity(command, "--latency 8ms", setup.link.latency,
                                         parse_positive_time, "of a link, one way; default 100us");
     add_quantity(command, "--round-trip 16ms", setup.link.latency, parse_round_trip,
@@ -127,9 +129,8 @@ void add_partition(CLI::App& app, Arguments& arguments) {
                  "length of the cut; default 30s, or what the timeouts need");
     add_quantity(command, "--after 30s", question.after, parse_positive_time,
                  "time before the cut; default 30s");
-    command
-        .add_option("--seeds", question.seeds,
-                    "runs for the range of the heal; default 7, or 1 above 16 nodes")
+    add_number(command, "--seeds", question.seeds,
+               "runs for the range of the heal; default 7, or 1 above 16 nodes")
         ->check(CLI::Range(1U, 1000U).description(""))
         ->type_name("N");
     command.add_flag("--all", arguments.all, "try every split and every single failure")
@@ -143,9 +144,8 @@ void add_latency(CLI::App& app, Arguments& arguments) {
     CLI::App& command = *app.add_subcommand(
         "latency", "Sweep latency, loss and cluster size: speed, false failures and failover");
     ask::LatencyQuestion& question = arguments.latency;
-    CLI::Option* nodes = command
-                             .add_option("--nodes", question.sizes,
-                                         "cluster sizes; default 3,5,8, or 2,4,8 with --device")
+    CLI::Option* nodes = add_number(command, "--nodes", question.sizes,
+                                    "cluster sizes; default 3,5,8, or 2,4,8 with --device")
                              ->delimiter(',')
                              ->type_name("3,5,8");
     CLI::Option* latency =
@@ -180,7 +180,7 @@ void add_twins(CLI::App& app, Arguments& arguments) {
         "twins", "Play generated troubles on Quorate and on a model of corosync and pmxcfs");
     ask::TwinsQuestion& question = arguments.twins;
     const auto number = [&](const char* name, auto& target, const char* help, CLI::Range range) {
-        command.add_option(name, target, help)->check(range.description(""))->type_name("N");
+        add_number(command, name, target, help)->check(range.description(""))->type_name("N");
     };
     number("--seed", question.seed, "of the first story; default 1",
            {std::int64_t{0}, std::int64_t{1} << 62U});
@@ -199,9 +199,9 @@ void add_twins(CLI::App& app, Arguments& arguments) {
 constexpr const char* kForDevelopers = "For developers";
 
 void add_run_options(CLI::App& command, Request& request, std::string& layer) {
-    command.add_option("--nodes", request.nodes, "nodes of the cluster, 1 to 128")
+    add_number(command, "--nodes", request.nodes, "nodes of the cluster, 1 to 128")
         ->check(CLI::Range(1U, kNodesMax));
-    command.add_option("--networks", request.networks, "networks between the nodes, 1 to 8")
+    add_number(command, "--networks", request.networks, "networks between the nodes, 1 to 8")
         ->check(CLI::Range(1U, kNetworksMax));
     command
         .add_option_function<std::string>(
@@ -210,9 +210,10 @@ void add_run_options(CLI::App& command, Request& request, std::string& layer) {
             "by default each seed draws one")
         ->check(CLI::IsMember({"udp", "udpu", "knet"}))
         ->type_name("udp|udpu|knet");
-    command.add_option("--seed", request.first_seed, "the (first) seed");
-    command.add_option("--seconds", request.seconds, "simulated seconds of a run, 10 to 36000")
-        ->check(CLI::Range(10, 36000));
+    add_number(command, "--seed", request.first_seed, "the (first) seed");
+    add_number(command, "--seconds", request.seconds,
+               "simulated seconds of a run, 10 to 172800 (48 hours)")
+        ->check(CLI::Range(kSecondsLeast, seconds_max(1)));
     command
         .add_option("--faults", request.profile,
                     "a profile, such as files; default full. --faults list explains each")
@@ -248,7 +249,7 @@ void add_run(CLI::App& app, Arguments& arguments) {
     CLI::App& run = *app.add_subcommand(
         "run", "Run a scenario file, or random faults, and check every property");
     add_run_options(run, request, arguments.layer);
-    run.add_option("--seeds", request.seeds, "how many seeds")
+    add_number(run, "--seeds", request.seeds, "how many seeds")
         ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32U));
     run.add_flag("--enforce", request.enforce, "fail unless --seeds seeds did enough to count");
     add_quantity(run, "--floor Q17=60,S3=85", request.floors, parse_floors,

@@ -10,6 +10,7 @@
 #include "pvecm/membership/node_list.h"
 #include "pvecm/sleep/preview.h"
 #include "pvecm/sleep/proxmox_notes.h"
+#include "totem/core/decimal.h"
 #include "totem/process/wait_until.h"
 #include "totemctl/health/files_text.h"
 
@@ -52,7 +53,8 @@ Error await_end_of_boot(Context& context, const SleepState& state, NodeId node) 
 totem::Result<NodeId, std::string> listed_node(const SleepState& state, const std::string& word) {
     const auto* node = membership::find_node(state.file.config(), word);
     for (const auto& [id, position] : state.positions) {
-        if (node != nullptr ? node->pos == position : word == std::to_string(raw(id))) {
+        if (node != nullptr ? node->pos == position
+                            : totem::without_leading_zeros(word) == std::to_string(raw(id))) {
             return id;
         }
     }

@@ -18,10 +18,11 @@ struct Scenario {
 };
 
 inline constexpr std::int64_t kSecondsLeast = 10;
-// The longest run of so many nodes: ten hours for up to 32, and then as many frames as those send.
+// The longest run of so many nodes: 48 hours, but no more frames than 32 nodes send in ten hours.
 [[nodiscard]] constexpr std::int64_t seconds_max(std::uint32_t nodes) {
     constexpr std::int64_t kTenHours = 36000;
-    return nodes <= 32 ? kTenHours : kTenHours * 32 * 32 / nodes / nodes;
+    constexpr std::int64_t kTwoDays = 172800;
+    return nodes <= 14 ? kTwoDays : kTenHours * 32 * 32 / nodes / nodes;
 }
 
 // Reads a file; `seed` replaces its seed. The error names file, line and field.

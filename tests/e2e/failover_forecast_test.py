@@ -28,16 +28,19 @@ DEVICE = "device {\nmodel: net\nvotes: 1\n%s\nnet {\nhost: 10.99.0.99\nalgorithm
 
 
 class Forecast(unittest.TestCase):
-    def forecast(self, votes, *clients, totem="", quorum="", transport="knet", status=0):
+    def forecast(self, votes, *clients, totem="", quorum="", transport="knet", status=0, node="1"):
         """The output, with | between the columns."""
         root = self.enterContext(tempfile.TemporaryDirectory())
-        nodes = "".join(NODE % (node, node, node, each) for node, each in enumerate(votes, 1))
+        nodes = "".join(NODE % (at, at, at, each) for at, each in enumerate(votes, 1))
         conf = pathlib.Path(root, "corosync.conf")
         conf.write_text(CONF % (transport, totem, nodes, quorum))
         done = subprocess.run([os.path.join(harness.BIN, "totemd"), "--failover", "--root", root, "-c", conf,
-                               "--node", "1", *("--with-" + name for name in clients)], capture_output=True, text=True)
+                               "--node", node, *("--with-" + name for name in clients)], capture_output=True, text=True)
         self.assertEqual((done.returncode, os.listdir(root)), (status, [conf.name]), done.stderr)
         return re.sub("  +", "|", done.stdout + done.stderr)
+
+    def test_a_leading_zero_does_not_make_the_node_octal(self):
+        self.assertEqual(self.forecast([1] * 9, node="09"), self.forecast([1] * 9, node="9"))
 
     def test_three_nodes_of_proxmox_as_the_manual_shows_them(self):
         said = self.forecast([1] * 3, "pmxcfs", "ha")

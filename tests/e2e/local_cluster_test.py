@@ -111,6 +111,7 @@ class AsCaller(unittest.TestCase):
             said = self.quickstart(status=1)
         self.assertIn("UDP port %d is taken" % self.port, said)
         self.assertNotIn("building", said)
+        self.assertIn("--port 5405: use", self.quickstart("--port", "05405", status=1))
         for port in "5405", "80", "70000", "", "x[$(false)]":
             self.assertIn("use a number from 1024", self.quickstart("--port", port, status=1))
         self.assertEqual(left_behind(self.state), [])

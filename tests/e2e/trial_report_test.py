@@ -317,6 +317,8 @@ class Arguments(unittest.TestCase):
         for words, said in (("", "name one of"), ("begin", "name one of"), ("start --for", "--for needs"),
                             ("start --for 7", "--for needs"), ("start --for=31d", "--for needs"),
                             ("start --port 80", "--port needs"), ("start --port 65535", "--port needs"),
+                            ("start --port 0065535", "--port needs"), ("start --for 031d", "--for needs"),
+                            ("stop --for 08h", "goes only with start"), ("stop --port 09000", "goes only with start"),
                             ("stop --for 1h", "--for goes only with start"), ("start -x", "unknown option")):
             done = subprocess.run([usr / "sbin/quorate-trial", *words.split()], text=True, capture_output=True)
             self.assertEqual(done.returncode, 2, words)

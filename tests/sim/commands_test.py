@@ -382,6 +382,21 @@ class Output(SimulatorTest):
                 child.kill()
                 os.close(ours)
 
+    def test_a_leading_zero_makes_no_number_octal(self):
+        for command in ("run --nodes 010 --networks 02 --seconds 010 --seed 010 --jobs 08",
+                        "run --nodes 2 --networks 08 --seconds 10 --seeds 09",
+                        "twins --nodes 08 --seed 010 --print",
+                        "latency --nodes 02,09 --latency 1ms --loss 0% --for 1s --seed 09",
+                        "partition --nodes 010 --split 010 --for 5s --after 1s --seeds 01"):
+            with self.subTest(command):
+                flag = "" if "--print" in command else " --json"
+                found, wanted = (self.attempt(each + flag) for each in (command, re.sub(r"\b0(\d)", r"\1", command)))
+                self.assertEqual((found.returncode, found.stdout, found.stderr), (0, wanted.stdout, ""))
+
+    def test_random_faults_may_last_48_hours(self):
+        self.refused("run --nodes 15 --seconds 172800", "15 nodes may last at most 163840 seconds")
+        self.assertIn("172800", self.attempt("run --nodes 3 --seconds 172801").stderr)
+
     def test_bad_input(self):
         self.write("corosync.conf", conf(["a", "b", "c"]))
         self.write("broken.toml", "length = ")

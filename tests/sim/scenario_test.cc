@@ -81,7 +81,7 @@ TEST(Scenario, RefusesWhatItWouldMisread) {
     const std::string loss = "nodes = 3\n[[fault]]\nkind = 'loss'\n";
     EXPECT_TRUE(error("seed = 1\ntoken = 3000").starts_with("2: token = 3000: a seed file draws"));
     EXPECT_TRUE(error("node = 3").starts_with("1: unknown key node; known: seed, nodes"));
-    EXPECT_EQ(error("seconds = 5"), "1: seconds = 5: must be a whole number from 10 to 36000");
+    EXPECT_EQ(error("seconds = 5"), "1: seconds = 5: must be a whole number from 10 to 172800");
     EXPECT_EQ(error(loss + "value = 0.5"),
               "4: fault.value = 0.5: must be a whole number per mille: 5 is 0.5 %");
     EXPECT_EQ(error(loss + "to = [4]"), "4: fault.to = [4]: must be a list of node ids, 1 to 3");
@@ -112,6 +112,9 @@ TEST(Scenario, NamesAnyOf128Nodes) {
     request.nodes = 128;
     request.seconds = 36000;
     EXPECT_EQ(sim::request_error(request), "a run of 128 nodes may last at most 2250 seconds");
+    request.nodes = 14;
+    request.seconds = 172800;
+    EXPECT_EQ(sim::request_error(request), std::nullopt);
 }
 
 TEST(Trace, IsInWords) {

@@ -11,6 +11,7 @@
 #include "cfs/control/start_check.h"
 #include "health/checks.h"
 #include "health/redundancy.h"
+#include "totem/core/decimal.h"
 #include "totem/core/quoting.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/explanation.h"
@@ -101,7 +102,8 @@ const ::health::NodeFacts* node_called(const Snapshot& snapshot, const std::stri
     }
     const auto& nodes = snapshot.facts.nodes;
     const auto found = std::ranges::find_if(nodes, [&word](const ::health::NodeFacts& node) {
-        return std::to_string(raw(node.id)) == word || (node.address == word && !word.empty());
+        return std::to_string(raw(node.id)) == totem::without_leading_zeros(word) ||
+               (node.address == word && !word.empty());
     });
     return found == nodes.end() ? nullptr : &*found;
 }

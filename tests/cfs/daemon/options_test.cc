@@ -35,6 +35,13 @@ TEST(CfsdOptions, DefaultsAreThoseOfTheHouse) {
     EXPECT_FALSE(line.foreground || line.local || line.debug);
 }
 
+TEST(CfsdOptions, NumbersAreDecimal) {
+    const auto line = std::get<CommandLine>(parse({"--history-days", "090", "--history-mib=010"}));
+    EXPECT_EQ(line.history_days, 90U);
+    EXPECT_EQ(line.history_mib, 10U);
+    EXPECT_EQ(std::get<CommandLine>(parse({"--history-mib", "00"})).history_mib, 0U);
+}
+
 TEST(CfsdOptions, RootMovesEverything) {
     const auto line = std::get<CommandLine>(parse({"--root", "/r", "-f", "-l", "-d"}));
     EXPECT_EQ(line.mount_path(), "/r/etc/pve");
