@@ -67,19 +67,15 @@ void GuestEdits::on_log_entry(totem::Instant now, const LogEntry& entry) {
     }
 }
 
-void GuestEdits::on_refresh(std::uint32_t process) {
-    if (const auto found = edits_.find(process); found != edits_.end() && found->second.written) {
-        edits_.erase(found);
-    }
-}
+void GuestEdits::on_refresh(std::uint32_t process) { edits_.erase(process); }
 
-std::string GuestEdits::user_of(totem::Instant now, std::uint32_t process, std::string_view path) {
+std::string GuestEdits::user_of(totem::Instant now, std::uint32_t process,
+                                std::string_view path) const {
     const auto found = edits_.find(process);
     if (found == edits_.end() || found->second.end <= now || !path.starts_with("/nodes/") ||
         !target_of_temporary(path).value_or(path).ends_with(found->second.file)) {
         return {};
     }
-    found->second.written = true;
     return found->second.user;
 }
 

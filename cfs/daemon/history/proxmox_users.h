@@ -32,18 +32,18 @@ class GuestEdits {
 
     // An entry of this node. Its text is not kept.
     void on_log_entry(totem::Instant now, const LogEntry& entry);
-    // The process has refreshed its view of the files. After a write, that begins another request.
+    // The process has refreshed its view of the files. Each request begins so, also after one that
+    // has failed. An edit does it when it takes the guest's lock, which is before its entry.
     void on_refresh(std::uint32_t process);
     // The user for whom the process writes this file, or its temporary file. Empty: not known.
     [[nodiscard]] std::string user_of(totem::Instant now, std::uint32_t process,
-                                      std::string_view path);
+                                      std::string_view path) const;
 
   private:
     struct Edit {
         std::string file;  // such as "/qemu-server/100.conf"
         std::string user;
         totem::Instant end{};
-        bool written = false;
     };
 
     std::map<std::uint32_t, Edit> edits_;  // by process

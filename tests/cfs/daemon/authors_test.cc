@@ -53,7 +53,7 @@ TEST(GuestEdits, NameTheUserOnlyForThatProcessGuestAndMoment) {
                               "/firewall/100.fw", "/qemu-server/100.conf"}) {
         EXPECT_EQ(edits.user_of(start, 7, other), "") << other;
     }
-    edits.on_refresh(7);
+    edits.on_refresh(8);
     EXPECT_EQ(edits.user_of(start, 7, file + ".tmp.7"), "ops@pve");
     EXPECT_EQ(edits.user_of(start + 4s, 7, file), "ops@pve");
     EXPECT_EQ(edits.user_of(start + 5s, 7, file), "");
@@ -64,6 +64,17 @@ TEST(GuestEdits, NameTheUserOnlyForThatProcessGuestAndMoment) {
     EXPECT_EQ(edits.user_of(start, 7, file), "");
     log("update CT 100: resize");
     EXPECT_EQ(edits.user_of(start, 7, "/nodes/a/lxc/100.conf"), "ops@pve");
+}
+
+TEST(GuestEdits, TheUserOfAFailedRequestIsNotNamedForTheNext) {
+    const Instant start{100s};
+    const std::string file = "/nodes/a/qemu-server/100.conf";
+    GuestEdits edits;
+    edits.on_log_entry(start, {.pid = 7, .user = "ops@pve", .text = "update VM 100: -memory 0"});
+    edits.on_refresh(7);
+    EXPECT_EQ(edits.user_of(start + 1s, 7, file), "");
+    edits.on_log_entry(start, {.pid = 7, .user = "anna@pve", .text = "update VM 100: -cores 2"});
+    EXPECT_EQ(edits.user_of(start + 1s, 7, file), "anna@pve");
 }
 
 TEST(ProcessNames, GivesTheProcessOfAThreadAndForgetsOneThatHasEnded) {
