@@ -49,10 +49,54 @@ TEST_F(Periods, AreLocalAndAsLongAsTheirLastUnit) {
     EXPECT_EQ(period("4000000000w"), "1970-01-01 01:00:01 +0");
 }
 
+TEST_F(Periods, AnAgeIsReadAsByJournalctl) {
+    for (const char* text : {"1h30m", "90min", "1.5h", "1h 30min", "1 hour 30 minutes ago",
+                             "-1h30m", "5400 seconds ago", "090m"}) {
+        EXPECT_EQ(period(text), "2027-03-29 10:30:00 +0") << text;
+    }
+    EXPECT_EQ(period("2 days ago"), "2027-03-27 11:00:00 +0");
+    EXPECT_EQ(period("1M"), "2027-02-27 00:30:00 +0");
+    EXPECT_EQ(period("+1h"), "2027-03-29 13:00:00 +0");
+    EXPECT_EQ(period("now"), "2027-03-29 12:00:00 +0");
+}
+
+TEST_F(Periods, ADayOrYearThatIsLeftOutIsTheNearest) {
+    EXPECT_EQ(period("09:08"), "2027-03-29 09:08:00 +59");
+    EXPECT_EQ(period("yesterday 22:00"), "2027-03-28 22:00:00 +59");
+    EXPECT_EQ(period("tomorrow"), "2027-03-30 00:00:00 +86399");
+    EXPECT_EQ(period("Jan 09 14:40:00"), "2027-01-09 14:40:00 +0");
+    EXPECT_EQ(period("Dec 31 23:00:00.123456"), "2026-12-31 23:00:00 +0");
+}
+
+TEST_F(Periods, AZoneIsObeyed) {
+    for (const char* text : {"2027-01-05T01:03:11Z", "2027-01-05 01:03:11 UTC", "@1799110991",
+                             "2027-01-05T02:03:11+01:00", "2027-01-04T20:03:11.5-0500",
+                             "2027-01-05 06:33:11 +0530", "Tue 2027-01-05 02:03:11 CET"}) {
+        EXPECT_EQ(period(text), "2027-01-05 02:03:11 +0") << text;
+    }
+    EXPECT_EQ(period("2027-01-05 UTC"), "2027-01-05 01:00:00 +86399");
+}
+
+TEST_F(Periods, ATimeThatOccursTwiceCoversBothUnlessItHasAZone) {
+    EXPECT_EQ(period("2026-10-25 02:30:00"), "2026-10-25 02:30:00 +3600");
+    EXPECT_EQ(period("2026-10-25 02:30:00 CEST"), period("2026-10-25T00:30:00Z"));
+    EXPECT_EQ(pvecm::parse_period("2026-10-25 02:30:00 CET", 0)->first, 1792891800U);
+}
+
 TEST_F(Periods, AnythingElseIsRefused) {
-    for (const char* text : {"", "2", "h", "-2h", "2 h", "2hours", "1.5h", "99999999999d", "02:03",
-                             "2027-02-30", "2027-13-01", "2027-01-05 24:00", "2027-01-05 02",
-                             "27-01-05", "05.01.2027", "2027-01-05T02:03:11Z", "tomorrow"}) {
+    for (const char* text : {"", "2", "h", "5 ago", "1h30", "-1h ago", "1,5h", "1.2.3h", "1 mo",
+                             "99999999999d", "@", "@1799110991000", "1799110991"}) {
+        EXPECT_EQ(period(text), "none") << text;
+    }
+    for (const char* text :
+         {"01/02/2027", "05.01.2027", "27-01-05", "2027-02-30", "2027-13-01", "2027-01", "Jan 2027",
+          "Jan 09 2026", "Feb 30", "Mon 2027-01-05", "Friday", "last night"}) {
+        EXPECT_EQ(period(text), "none") << text;
+    }
+    for (const char* text :
+         {"2027-01-05 24:00", "2027-01-05 02", "2027-01-0502:03", "2:03 pm", "14.40", "10:00-12:00",
+          "2027-01-05 10:00-12:00", "2027-03-28 02:30", "2027-01-05 02:03 IST",
+          "2027-01-05 02:03 CEST", "2027-01-05 02:03 UTC+1", "2027-01-05T02:03+2500"}) {
         EXPECT_EQ(period(text), "none") << text;
     }
 }
