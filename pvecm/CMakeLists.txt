@@ -27,6 +27,7 @@ quorate_shell(pvecm_commands
     commands/history.cc history/file_history.cc history/undo.cc
     history/diff_since.cc history/history_run.cc history/log.cc history/period.cc
     history/directory_revert.cc history/file_lock.cc history/removal_run.cc backup/file_listing.cc
+    history/missed_changes.cc history/unified_diff.cc backup/closed_files.cc backup/running_ha.cc
     commands/explain.cc diagnosis/sources.cc diagnosis/views.cc diagnosis/watch.cc
     offline/journal.cc offline/node_check.cc offline/node_steps.cc offline/offline_change.cc
     commands/rename.cc rename/host_refusals.cc rename/mentions.cc rename/node_files.cc rename/refusals.cc

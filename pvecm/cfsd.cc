@@ -32,7 +32,12 @@ bool Cfsd::takes_writes(const FilesStatus& status) const {
 }
 
 Cfsd::Result<control::Reply> Cfsd::call(const control::Request& request) const {
-    auto reply = control::call(paths_.cfsd_socket, request, kCfsdCallTimeout);
+    return call(request, kCfsdCallTimeout);
+}
+
+Cfsd::Result<control::Reply> Cfsd::call(const control::Request& request,
+                                        std::chrono::seconds timeout) const {
+    auto reply = control::call(paths_.cfsd_socket, request, timeout);
     if (!reply) {
         return totem::Unexpected{control::Error{reply.error().text}};
     }

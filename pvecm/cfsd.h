@@ -1,6 +1,7 @@
 // Cfsd: the cfsd of this node as pvecm sees it, through its control socket.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -37,6 +38,8 @@ class Cfsd {
     [[nodiscard]] bool takes_writes() const { return takes_writes(status()); }
 
     [[nodiscard]] Result<cfs::control::Reply> call(const cfs::control::Request& request) const;
+    [[nodiscard]] Result<cfs::control::Reply> call(const cfs::control::Request& request,
+                                                   std::chrono::seconds timeout) const;
     // The files of a saved set on `node`, or its current files if `set` is empty.
     [[nodiscard]] Result<std::vector<cfs::control::File>> list(std::uint32_t node,
                                                                const std::string& set) const;

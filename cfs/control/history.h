@@ -63,6 +63,7 @@ struct FileVersion {
     bool readable = false;       // kHistoryRead has its content
     std::uint64_t previous = 0;  // the version that it replaced; 0: none, or not kept
     Author author{};             // of merged changes, that of the last
+    std::uint32_t holder = 0;    // not sent: the node whose history the client has asked
 };
 
 inline constexpr std::chrono::milliseconds kAuthorsDelay{150};

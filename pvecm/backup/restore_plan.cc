@@ -3,17 +3,28 @@
 #include <algorithm>
 #include <set>
 
+#include "cfs/core/tree/access.h"
 #include "cfs/core/tree/ha_status.h"
 
 namespace pvecm {
 
 namespace {
 
+bool is_within(const std::string& path, const std::string& directory) {
+    return (path + '/').starts_with(directory + '/');
+}
+
 class RestorePlanner {
   public:
     RestorePlanner(const cfs::TreeView& backup, const cfs::TreeView& current,
                    const RestoreScope& scope)
-        : backup_(&backup), current_(&current), scope_(&scope) {}
+        : backup_(&backup), current_(&current), scope_(&scope) {
+        for (const cfs::Guest& guest : current.guests()) {
+            if (!cfs::readable_by_group(current, *guest.file)) {
+                closed_guests_.insert(guest.file->name);
+            }
+        }
+    }
 
     // `saved` and `now` are the directories at `path`; either may be null.
     void compare_children(const std::string& path, const cfs::EntryRef& saved,
@@ -41,18 +52,18 @@ class RestorePlanner {
         }
     }
 
-    static bool contains(const std::string& outer, const std::string& inner) {
-        return (inner + '/').starts_with(outer + '/');
+    // A guest's file stays closed also if it goes back to another node.
+    [[nodiscard]] bool is_closed_now(const std::string& path, const cfs::Entry& saved) const {
+        const cfs::EntryRef now = current_->resolve(path);
+        return now ? now->owner_only
+                   : path.starts_with("/nodes/") && closed_guests_.contains(saved.name);
     }
 
     void compare(const std::string& path, const cfs::EntryRef& saved, const cfs::EntryRef& now) {
-        const auto& paths = scope_->paths;
-        const bool chosen = paths.empty() || std::ranges::any_of(paths, [&](const auto& each) {
-                                return contains(each, path);
-                            });
-        const bool above =
-            std::ranges::any_of(paths, [&](const auto& each) { return contains(path, each); });
-        if ((!chosen && !above) || contains("/priv/lock", path) || (!saved && scope_->keep_new)) {
+        const bool chosen = scope_->covers(path);
+        const bool above = std::ranges::any_of(
+            scope_->paths, [&](const auto& each) { return is_within(each, path); });
+        if ((!chosen && !above) || is_within(path, "/priv/lock") || (!saved && scope_->keep_new)) {
             return;
         }
         // HA would act on an old status, which may put a guest on a node that it has left.
@@ -70,7 +81,7 @@ class RestorePlanner {
                 saved->is_directory() ? cfs::control::kDirectory : cfs::control::kRegular;
             plan_.push_back({{path, std::string(type), saved->content.size(), saved->mtime},
                              now ? SavedFile::kDiffers : SavedFile::kMissing,
-                             saved->owner_only});
+                             saved->owner_only || is_closed_now(path, *saved)});
         } else if (!saved && chosen && path != "/priv") {
             plan_.push_back({{path, std::string(cfs::control::kRemoved)}, SavedFile::kPresent});
         }
@@ -78,16 +89,23 @@ class RestorePlanner {
     }
 
     static bool differs(const cfs::Entry& saved, const cfs::Entry& now) {
-        return saved.content.digest() != now.content.digest() || saved.owner_only != now.owner_only;
+        return saved.content.digest() != now.content.digest() ||
+               (saved.owner_only && !now.owner_only);
     }
 
     const cfs::TreeView* backup_;
     const cfs::TreeView* current_;
     const RestoreScope* scope_;
+    std::set<std::string> closed_guests_;  // the names of their files
     std::vector<SavedFile> plan_;
 };
 
 }  // namespace
+
+bool RestoreScope::covers(const std::string& path) const {
+    return paths.empty() ||
+           std::ranges::any_of(paths, [&](const auto& each) { return is_within(path, each); });
+}
 
 std::vector<SavedFile> plan_restore(const cfs::TreeView& backup, const cfs::TreeView& current,
                                     const RestoreScope& scope) {

@@ -17,8 +17,10 @@
 #include "cfs/backup/cfsd_reader.h"
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/pmxcfs_writer.h"
+#include "pvecm/backup/closed_files.h"
 #include "pvecm/backup/file_listing.h"
 #include "pvecm/backup/restore_plan.h"
+#include "pvecm/backup/running_ha.h"
 #include "pvecm/backup/snapshot.h"
 #include "pvecm/backup/undo_copy.h"
 #include "pvecm/commands/all.h"
@@ -142,18 +144,33 @@ class Restoration {
                                        ": it holds no files, so nothing was restored. Use another "
                                        "backup, or another node's config.db");
         }
+        const int status = carry_out(current->tree(), scope);
+        if (status == kDone && to_ == nullptr && !values_->flag("json")) {
+            context_->out.flush();
+            context_->err << FileWriter(directory_, FileWriter::Target::kMount)
+                                 .still_closed_text(
+                                     closed_since(*backup_, current->tree(), scope, plan_));
+        }
+        return status;
+    }
+
+  private:
+    [[nodiscard]] int carry_out(const cfs::TreeView& current, const RestoreScope& scope) {
         if (values_->flag("dry-run") || plan_.empty()) {
             list(output());
             return kDone;
         }
-        int refusal = to_ != nullptr ? make_directory() : confirm();
+        int refusal = to_ != nullptr ? make_directory() : check_cluster(current, scope);
+        refusal = refusal == kDone ? confirm() : refusal;
         if (refusal == kDone && files_lost() != 0) {
             refusal = save_present_files(scope);
+        }
+        if (refusal == kDone && to_ == nullptr) {
+            close_returning_files(*context_, plan_);
         }
         return refusal != kDone ? refusal : apply();
     }
 
-  private:
     // How many the plan replaces or removes.
     [[nodiscard]] std::ptrdiff_t files_lost() const {
         return std::ranges::count_if(
@@ -252,14 +269,28 @@ class Restoration {
         return fail(*context_, "-to needs a new directory: '" + directory_ + "': " + why);
     }
 
-    // Asks if anything would be replaced or removed.
-    [[nodiscard]] int confirm() const {
+    [[nodiscard]] int check_cluster(const cfs::TreeView& current, const RestoreScope& scope) const {
         if (const FilesStatus status = cfsd_.status(); !cfsd_.takes_writes(status)) {
             return fail(*context_,
                         directory_ + " is read-only (" + status.reason_text +
                             "): see pvecm status, or extract the files elsewhere with -to",
                         kRefused);
         }
+        const std::string sign =
+            would_mislead_ha(current, scope, plan_) ? sign_of_ha(*context_, *backup_, current) : "";
+        if (sign.empty()) {
+            return kDone;
+        }
+        return fail(*context_,
+                    "nothing was restored, because HA would act on half-restored files (" + sign +
+                        "). Stop it first:\n"
+                        "    on all nodes:       systemctl stop pve-ha-lrm\n"
+                        "    then on all nodes:  systemctl stop pve-ha-crm\n"
+                        "Single files can be restored while it runs: pvecm restore FILE PATH");
+    }
+
+    // Asks if anything would be replaced or removed.
+    [[nodiscard]] int confirm() const {
         const auto lost = files_lost();
         if (lost == 0 || values_->flag("yes")) {
             return kDone;

@@ -202,11 +202,8 @@ int keep(Run& run) {
     if (all.empty()) {
         return run.fail("there is no conflict: see pvecm status");
     }
-    auto node = std::ranges::find(all, wanted, [&](auto id) { return name_of(run.status, id); });
-    if (node == all.end()) {
-        node = std::ranges::find(all, wanted, [](auto id) { return std::to_string(id); });
-    }
-    if (node == all.end()) {
+    const auto node = node_called(wanted, run.status, all);
+    if (!node) {
         return run.fail("'" + wanted + "' is on no side of the conflict: name one of " +
                             names_of(run.status, all),
                         kFailed);

@@ -8,20 +8,24 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <ostream>
+#include <ranges>
 #include <set>
 #include <sys/prctl.h>
 
 #include <boost/algorithm/hex.hpp>
 
 #include "pvecm/commands/all.h"
+#include "pvecm/conflict/comparison.h"
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/history/directory_revert.h"
 #include "pvecm/history/file_lock.h"
 #include "pvecm/history/history_run.h"
 #include "pvecm/history/period.h"
 #include "pvecm/history/undo.h"
+#include "pvecm/history/unified_diff.h"
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/tree_path.h"
+#include "totem/host/follow_quorum.h"
 
 namespace pvecm {
 
@@ -52,12 +56,8 @@ std::optional<std::uint32_t> chosen_node(const Values& values, const FilesStatus
     if (wanted == nullptr) {
         return 0;
     }
-    auto found = std::ranges::find(status.names, *wanted, &control::NodeName::name);
-    if (found == status.names.end()) {
-        found = std::ranges::find(status.names, *wanted,
-                                  [](const auto& node) { return std::to_string(node.id); });
-    }
-    return found == status.names.end() ? std::nullopt : std::optional(found->id);
+    const auto ids = status.names | std::views::transform(&control::NodeName::id);
+    return node_called(*wanted, status, {ids.begin(), ids.end()});
 }
 
 totem::Result<control::HistoryFilter, std::string> filter_of(const Values& values) {
@@ -101,6 +101,9 @@ int with_history(Context& context, const Values& values) {
         return run.fail(filter.error(), kFailed);
     }
     run.filter = *filter;
+    if (status.follows_quorum || totem::host::follow_quorum(std::nullopt, context.root).on) {
+        run.rules = cfs::AccessRules::kProxmox;
+    }
     if (!reply) {
         return run.fail(reply.error().text);
     }
@@ -183,18 +186,22 @@ int diff(Run& run) {
         return run.fail(to.error().text);
     }
     const auto from = change ? content_before(run, to->version) : content_of(run, first);
-    const auto text = from ? unified_diff(*from, *to) : totem::Unexpected{from.error()};
-    if (!text) {
-        return run.fail(text.error().text);
+    if (!from) {
+        return run.fail(from.error().text);
     }
+    const auto diffs = unified_diffs(run.context, {{*from, *to}});
+    if (!diffs) {
+        return run.fail(diffs.error().text);
+    }
+    const std::string& text = diffs->front();
     const FileVersion& old = from->version;
-    if (text->empty() && !run.values.flag("json")) {
-        const bool mode = old.owner_only != to->version.owner_only;
+    if (text.empty() && !run.values.flag("json")) {
+        const bool mode = run.is_closed(old) != run.is_closed(to->version);
         run.context.err << "The contents are equal" << (mode ? "; the modes differ.\n" : ".\n");
     }
-    return run.print(*text, {{"from", old.number != 0 ? run.json_of(old) : Json()},
-                             {"to", run.json_of(to->version)},
-                             {"diff", *text}});
+    return run.print(text, {{"from", old.number != 0 ? run.json_of(old) : Json()},
+                            {"to", run.json_of(to->version)},
+                            {"diff", text}});
 }
 
 // ---- revert -------------------------------------------------------------------------------------
@@ -238,6 +245,9 @@ int revert_one_file(Run& run, const FileVersion& last) {
     run.context.err << writer.closed_text();
     if (!done) {
         return run.fail(done.error().text);
+    }
+    if (done->result != "moved" && !done->to.owner_only && !run.values.flag("json")) {
+        run.context.err << writer.still_closed_text({done->to.path});
     }
     const std::string text = revert_text(run, *done);
     if (done->result != "unchanged") {
@@ -300,15 +310,15 @@ int revert(Run& run) {
 
 std::vector<Command> table() {
     const Parameter json{"json", Format::kFlag, "Print JSON."};
-    const Parameter node{"node", Format::kText, "Use the history of this node (name or id)."};
+    const Parameter node{"node", Format::kText, "Use only the history of this node (name or id)."};
     const Parameter limit{"limit", Format::kInteger,
                           "Show at most this many changes, or all with 0. The default is 30."};
     const Parameter change{"change", Format::kFlag, "Compare PATH@N with what it replaced."};
     const Parameter path{"path", Format::kText,
                          "A file in /etc/pve, or PATH@N for a version that pvecm log shows."};
     const Parameter since{"since", Format::kText,
-                          "Only changes from this local time on: 2027-01-05, '2027-01-05 02:03', "
-                          "today, yesterday, or an age such as 30m, 2h or 3d."};
+                          "Only changes from this time on, such as '2027-01-05 02:03', 14:40, "
+                          "yesterday, 1h30m or '2 days ago'."};
     const Parameter until{"until", Format::kText,
                           "Only changes up to this time. A date includes its whole day."};
     const Parameter guest{"guest", Format::kInteger,
@@ -318,8 +328,8 @@ std::vector<Command> table() {
                        "Only the changes of this Proxmox user, login, program or type of task."};
     const Parameter moment{
         "since", Format::kText,
-        "Show all that differs from this local time: 2027-01-05, "
-        "'2027-01-05 02:03', today, yesterday, or an age such as 30m, 2h or 3d."};
+        "Show all that differs from this time, such as '2027-01-05 02:03', 14:40, yesterday, "
+        "1h30m or '2 days ago'."};
     return {
         {"log",
          "List the changes of a file, of a directory or of all /etc/pve, newest first, with "

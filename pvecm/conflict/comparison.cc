@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include "cfs/core/tree/name.h"
+#include "totem/core/decimal.h"
 
 namespace pvecm {
 
@@ -77,6 +78,16 @@ Cfsd::Result<SideFiles> compare_sides(const Cfsd& cfsd, const FilesStatus& statu
     return files;
 }
 
+std::optional<std::uint32_t> node_called(const std::string& word, const FilesStatus& status,
+                                         const cfs::control::Nodes& nodes) {
+    auto node = std::ranges::find(nodes, word, [&](auto id) { return name_of(status, id); });
+    if (node == nodes.end()) {
+        node = std::ranges::find(nodes, totem::without_leading_zeros(word),
+                                 [](auto id) { return std::to_string(id); });
+    }
+    return node == nodes.end() ? std::nullopt : std::optional(*node);
+}
+
 std::uint32_t holder_of(const FilesStatus& status, const cfs::control::SavedSet& set) {
     const bool here = set.nodes.empty() || std::ranges::count(set.nodes, status.node) > 0;
     return here ? status.node : set.nodes.front();
@@ -95,9 +106,12 @@ Cfsd::Result<std::vector<SavedFile>> compare_saved(const Cfsd& cfsd, const Files
     }
     auto guests = other_guests(*current, *saved);
     std::vector<SavedFile> files;
-    for (const ListedFile& file : *saved) {
-        files.push_back({file, {}, file.owner_only, guests[guest_name(file)]});
-        files.back().current = relation(file, by_path[files.back().current_path()]);
+    for (ListedFile file : *saved) {
+        files.push_back({file, {}, false, guests[guest_name(file)]});
+        const std::optional<ListedFile>& now = by_path[files.back().current_path()];
+        file.owner_only = file.owner_only || (now && now->owner_only);  // what is closed stays so
+        files.back().owner_only = file.owner_only;
+        files.back().current = relation(file, now);
     }
     return files;
 }

@@ -33,6 +33,10 @@ struct SavedFile {
     }
 };
 
+// The one of `nodes` that has this name, or else this id.
+[[nodiscard]] std::optional<std::uint32_t> node_called(const std::string& word,
+                                                       const FilesStatus& status,
+                                                       const cfs::control::Nodes& nodes);
 // The node to ask for a set: this one, if it holds it.
 [[nodiscard]] std::uint32_t holder_of(const FilesStatus& status, const cfs::control::SavedSet& set);
 // Sorted by path.

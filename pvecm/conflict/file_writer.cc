@@ -86,11 +86,19 @@ FileWriter::Directory FileWriter::make_parent(const std::string& path) {
     return open_parent(path);
 }
 
-bool FileWriter::is_directory(const std::string& path) const {
+std::optional<mode_t> FileWriter::mode_of(const std::string& path) const {
     const Directory parent = open_parent(path);
     struct stat status {};
-    return parent && ::fstatat(parent->get(), last_name(path).c_str(), &status, 0) == 0 &&
-           S_ISDIR(status.st_mode);
+    const bool found = parent && ::fstatat(parent->get(), last_name(path).c_str(), &status, 0) == 0;
+    return found ? std::optional(status.st_mode) : std::nullopt;
+}
+
+bool FileWriter::is_directory(const std::string& path) const {
+    return S_ISDIR(mode_of(path).value_or(0));
+}
+
+bool FileWriter::is_closed(const std::string& path) const {
+    return !copies_ && !cfs::is_private(path) && (mode_of(path).value_or(S_IRGRP) & S_IRGRP) == 0;
 }
 
 int FileWriter::make_directory(const std::string& path, Mode mode) {
@@ -104,12 +112,11 @@ int FileWriter::make_directory(const std::string& path, Mode mode) {
     if (error != 0 && (error != EEXIST || !is_directory(path))) {
         return error;
     }
-    return mode.owner_only || mode.replaces
-               ? error_of(::fchmodat(parent->get(), name.c_str(), bits, 0))
-               : 0;
+    return mode.owner_only ? error_of(::fchmodat(parent->get(), name.c_str(), bits, 0)) : 0;
 }
 
 int FileWriter::write(const std::string& path, std::string_view content, Mode mode) {
+    mode.owner_only = mode.owner_only || (mode.replaces && is_closed(path));
     const std::string draft = draft_name(path, content);
     // The draft lies beside `near`. That is further up if its path would be too long for the tree.
     std::string near = path;
@@ -168,6 +175,17 @@ std::string FileWriter::closed_text() const {
     return names.empty() ? ""
                          : "Directories whose mode is unknown came back closed to all but root. "
                            "To let www-data read them: chmod 755" +
+                               names + '\n';
+}
+
+std::string FileWriter::still_closed_text(const std::vector<std::string>& paths) const {
+    std::string names;
+    for (const std::string& path : paths) {
+        names += is_closed(path) ? ' ' + totem::shell_word(root_ + path) : "";
+    }
+    return names.empty() ? ""
+                         : "What chmod has closed since stays closed to all but root. To let "
+                           "www-data read it: chmod g+r" +
                                names + '\n';
 }
 

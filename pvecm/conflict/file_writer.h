@@ -1,12 +1,16 @@
 // FileWriter: puts old files back below a directory, each whole or not at all.
 //
+// It never opens what chmod has closed to www-data.
 // It follows a path name by name, since the kernel takes no path as long as the tree's longest.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <sys/types.h>
 #include <utility>
+#include <vector>
 
 #include "totem/core/result.h"
 #include "totem/net/file_descriptor.h"
@@ -39,10 +43,14 @@ class FileWriter {
 
     // A line about the directories that were closed so; empty if there are none.
     [[nodiscard]] std::string closed_text() const;
+    // A line that names those of `paths` that are closed now, although their old versions are open.
+    [[nodiscard]] std::string still_closed_text(const std::vector<std::string>& paths) const;
 
   private:
     using Directory = totem::Result<totem::net::FileDescriptor, int>;
 
+    [[nodiscard]] std::optional<mode_t> mode_of(const std::string& path) const;
+    [[nodiscard]] bool is_closed(const std::string& path) const;
     [[nodiscard]] Directory open_parent(const std::string& path) const;
     [[nodiscard]] Directory make_parent(const std::string& path);
 

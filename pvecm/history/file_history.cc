@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
 #include <thread>
 #include <utility>
 
@@ -19,12 +20,18 @@ totem::Unexpected<cfs::control::Error> history_error(std::string text) {
 // cfsd gives no digest for these.
 bool is_in_priv(const FileVersion& version) { return version.exists && version.digest.empty(); }
 
+// With this node they are a majority of up to nine, so one of them has seen each change.
+constexpr std::size_t kOthersMax = 4;
+// A node that hangs must not hold up a question that this node can mostly answer alone.
+constexpr std::chrono::seconds kOtherNodeTimeout{3};
+
 // cfsd answers only when it has stored all earlier changes, which takes a while after a burst.
-Cfsd::Result<cfs::control::Reply> call_until_stored(const Cfsd& cfsd,
-                                                    const cfs::control::Request& request) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+Cfsd::Result<cfs::control::Reply> call_until_stored(
+    const Cfsd& cfsd, const cfs::control::Request& request,
+    std::chrono::seconds timeout = std::chrono::seconds(20)) {
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
     while (true) {
-        auto reply = cfsd.call(request);
+        auto reply = cfsd.call(request, timeout);
         if (reply || reply.error().text != cfs::control::kHistoryBusy ||
             std::chrono::steady_clock::now() >= deadline) {
             return reply;
@@ -50,7 +57,11 @@ Cfsd::Result<cfs::control::HistoryPage> visit_pages(
             std::this_thread::sleep_for(cfs::control::kAuthorsDelay);
             continue;
         }
-        if (!page || !std::ranges::all_of(page->versions, visit) || reply->next == 0) {
+        const auto take = [&](FileVersion& version) {
+            version.holder = request.node;
+            return visit(version);
+        };
+        if (!page || !std::ranges::all_of(page->versions, take) || reply->next == 0) {
             return page;
         }
         request.offset = reply->next;
@@ -122,8 +133,72 @@ FileHistory::Result<cfs::control::HistoryPage> FileHistory::gaps(const std::stri
     return last;
 }
 
+const std::vector<FileHistory::Other>& FileHistory::others() const {
+    if (others_) {
+        return *others_;
+    }
+    std::vector<Other>& found = others_.emplace();
+    for (const cfs::control::NodeName& node : status_->names) {
+        if (node_ != 0 || status_->node == 0 || node.id == status_->node) {
+            continue;
+        }
+        const auto reply =
+            call_until_stored(*cfsd_,
+                              {.command = std::string(cfs::control::kHistoryGaps),
+                               .node = node.id,
+                               .filter = {.since = std::numeric_limits<std::int64_t>::max()}},
+                              kOtherNodeTimeout);
+        const auto page = reply ? cfs::control::decode_history_page(reply->data)
+                                : totem::Unexpected{reply.error()};
+        if (page) {
+            found.push_back({node.id, page->begins});
+        } else {
+            errors_ += "\n    " + printable_path(node.name + ": " + page.error().text);
+        }
+    }
+    std::ranges::stable_sort(found, {}, &Other::begins);
+    found.resize(std::min(found.size(), kOthersMax));
+    return found;
+}
+
 FileHistory::Result<FileVersion> FileHistory::find(const std::string& path,
                                                    std::optional<std::uint64_t> number) const {
+    auto own = find_own(path, number);
+    if (own || own.error().text == cfs::control::kHistoryBusy) {
+        return own;
+    }
+    for (const Other& other : others()) {
+        // This node would know a file that exists.
+        if (auto found = on(other.node).find_own(path, number);
+            found && (number || !found->exists)) {
+            return found;
+        }
+    }
+    return own;
+}
+
+FileHistory::Result<bool> FileHistory::was_closed(const std::string& path) const {
+    bool closed = false;
+    std::optional<bool> certain;  // the file exists, or this history has seen its removal
+    const auto take = [&](const FileVersion& version) {
+        if (version.path == path) {
+            closed = version.owner_only;
+            certain = certain.value_or(version.exists || version.exact);
+        }
+        return version.path == path && !version.exists;
+    };
+    if (const auto visited = visit(path, take); !visited) {
+        return totem::Unexpected{visited.error()};
+    }
+    return closed ||
+           (!certain.value_or(false) && std::ranges::any_of(others(), [&](const Other& other) {
+               const auto there = on(other.node).was_closed(path);
+               return there && *there;
+           }));
+}
+
+FileHistory::Result<FileVersion> FileHistory::find_own(const std::string& path,
+                                                       std::optional<std::uint64_t> number) const {
     std::optional<FileVersion> found;
     bool directory = false;
     const auto visited = visit(path, [&](const FileVersion& version) {
@@ -158,7 +233,7 @@ FileHistory::Result<FileContent> FileHistory::read(const FileVersion& version) c
                                                   : " here; another node may have it (-node)"));
     }
     cfs::control::Request request{.command = std::string(cfs::control::kHistoryRead),
-                                  .node = node_,
+                                  .node = version.holder,
                                   .path = version.path,
                                   .version = version.number};
     do {
@@ -182,7 +257,7 @@ FileHistory::Result<FileHistory::Change> FileHistory::own_change_of(
         return history_error("the content before " + version_label(version) + " is not kept" +
                              see_log(version.path));
     }
-    const auto previous = find(version.path, version.previous);
+    const auto previous = on(version.holder).find_own(version.path, version.previous);
     const auto content = previous ? read(*previous) : totem::Unexpected{previous.error()};
     if (!content) {
         return totem::Unexpected{content.error()};
@@ -190,8 +265,8 @@ FileHistory::Result<FileHistory::Change> FileHistory::own_change_of(
     return Change{version, *content};
 }
 
-// This node's exact record of the change that gave another node `version`. That node's number is
-// higher if the file's time was set afterwards, or if it learned of a removal late.
+// The other node's number is higher if the file's time was set afterwards, or if it learned of a
+// removal late.
 std::optional<FileVersion> FileHistory::counterpart(const FileVersion& version) const {
     std::optional<FileVersion> found;
     const auto visited = visit(version.path, [&](const FileVersion& own) {
@@ -218,7 +293,7 @@ FileHistory::Result<FileHistory::Change> FileHistory::change_of(const FileVersio
         return change;
     }
     for (const cfs::control::NodeName& node : status_->names) {
-        const FileHistory other(*cfsd_, *status_, node.id);
+        const FileHistory other = on(node.id);
         const auto same = other.counterpart(version);
         if (auto found = same ? other.own_change_of(*same) : change; same && found) {
             return found;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "cfs/control/history.h"
 #include "pvecm/cfsd.h"
@@ -46,9 +47,15 @@ class FileHistory {
     // All pages of cfs::control::kHistoryGaps in one.
     [[nodiscard]] Result<cfs::control::HistoryPage> gaps(const std::string& path,
                                                          std::uint64_t since) const;
-    // Without `number`, the newest.
+    // Without `number`, the newest. If this node's history lacks it, others() are asked.
     [[nodiscard]] Result<FileVersion> find(const std::string& path,
                                            std::optional<std::uint64_t> number) const;
+    // The same by this history alone.
+    [[nodiscard]] Result<FileVersion> find_own(const std::string& path,
+                                               std::optional<std::uint64_t> number) const;
+    // Whether chmod had closed the file when it last existed. False if no history knows it.
+    [[nodiscard]] Result<bool> was_closed(const std::string& path) const;
+    // From the history that has listed `version`.
     [[nodiscard]] Result<FileContent> read(const FileVersion& version) const;
 
     struct Change {
@@ -57,8 +64,22 @@ class FileHistory {
     };
     // What `version` replaced. If this node did not see the change, it asks the others.
     [[nodiscard]] Result<Change> change_of(const FileVersion& version) const;
-    // The same by this history alone, even if it has missed changes.
+    // The same by the history that has listed it, even if that has missed changes.
     [[nodiscard]] Result<Change> own_change_of(const FileVersion& version) const;
+
+    // This history's exact record of the change that gave another node `version`.
+    [[nodiscard]] std::optional<FileVersion> counterpart(const FileVersion& version) const;
+
+    struct Other {
+        std::uint32_t node = 0;
+        std::uint64_t begins = 0;  // as in cfs::control::HistoryPage
+    };
+    // The nodes to ask for what this one has missed: a few that answer, the oldest histories first.
+    // None if this is the history of a named node.
+    [[nodiscard]] const std::vector<Other>& others() const;
+    // Why others() is empty, although the cluster has other nodes. Otherwise empty.
+    [[nodiscard]] std::string silence() const { return others().empty() ? errors_ : ""; }
+    [[nodiscard]] FileHistory on(std::uint32_t node) const { return {*cfsd_, *status_, node}; }
 
     // "pvecm VERB PATH@N" for this history, fit to be pasted in any working directory.
     [[nodiscard]] std::string command(const std::string& verb, const std::string& path,
@@ -69,11 +90,11 @@ class FileHistory {
     }
 
   private:
-    [[nodiscard]] std::optional<FileVersion> counterpart(const FileVersion& version) const;
-
     const Cfsd* cfsd_;
     const FilesStatus* status_;
     std::uint32_t node_;
+    mutable std::optional<std::vector<Other>> others_{};  // asked for at the first use
+    mutable std::string errors_{};                        // of the nodes that did not answer then
 };
 
 }  // namespace pvecm

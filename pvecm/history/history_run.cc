@@ -2,6 +2,8 @@
 
 #include <filesystem>
 
+#include "cfs/core/tree/web_paths.h"
+
 namespace pvecm::history {
 
 namespace {
@@ -26,9 +28,23 @@ Json Run::json_of(const FileVersion& version) const {
             {"exact", version.exact},
             {"exists", version.exists},
             {"size", version.size},
-            {"owner_only", version.owner_only},
+            {"owner_only", is_closed(version)},
             {"content_kept", version.readable},
             {"author", version.author.is_known() ? author : Json()}};
+}
+
+bool Run::is_closed(const FileVersion& version) const {
+    return version.owner_only && !cfs::is_web_certificate_path(version.path) &&
+           (rules == cfs::AccessRules::kPlain || !cfs::is_web_path(version.path, false));
+}
+
+void Run::note_silence(const std::string& why) const {
+    if (!why.empty() && !values.flag("json")) {
+        context.out.flush();
+        context.err << "No other node's history can be read, so what this node has missed may be "
+                       "absent, or lack its time and author: "
+                    << why << '\n';
+    }
 }
 
 // Local mode writes as node 1, and reports this host's name under id 0.
@@ -43,12 +59,20 @@ int Run::check_known(const std::string& path) const {
         return kDone;
     }
     bool known = false;
-    const auto visited = history.visit(path, [&known](const FileVersion& /*version*/) {
+    const auto note = [&known](const FileVersion& /*version*/) {
         known = true;
         return false;
-    });
-    if (!visited) {
+    };
+    if (const auto visited = history.visit(path, note); !visited) {
         return fail(visited.error().text);
+    }
+    for (const FileHistory::Other& other : history.others()) {
+        if (!known) {
+            static_cast<void>(history.on(other.node).visit(path, note));  // it may stop meanwhile
+        }
+    }
+    if (!known) {
+        note_silence(history.silence());
     }
     return known ? kDone : fail(file_label(path) + " does not exist, and has no history");
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cfs/core/tree/access.h"
 #include "pvecm/command.h"
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/history/file_history.h"
@@ -30,6 +31,7 @@ struct Run {
     FileHistory history;
     std::vector<Named> named;              // by the arguments
     cfs::control::HistoryFilter filter{};  // by the options
+    cfs::AccessRules rules = cfs::AccessRules::kPlain;
 
     [[nodiscard]] int fail(const std::string& text, int exit_code = kRefused) const {
         context.err << text << '\n';
@@ -43,7 +45,11 @@ struct Run {
         return end_output();
     }
     [[nodiscard]] Json json_of(const FileVersion& version) const;
+    // Whether the version's mode keeps www-data out on this node.
+    [[nodiscard]] bool is_closed(const FileVersion& version) const;
     [[nodiscard]] std::string node_of(const FileVersion& version) const;
+    // Says on stderr that only this node's history was read. With -json, the output says it.
+    void note_silence(const std::string& why) const;
     // Fails with an error if the path does not exist and has no history. Otherwise kDone.
     [[nodiscard]] int check_known(const std::string& path) const;
 };

@@ -6,13 +6,13 @@
 
 #include "pvecm/conflict/comparison.h"
 #include "pvecm/history/history_run.h"
+#include "pvecm/history/missed_changes.h"
 
 namespace pvecm::history {
 
 namespace {
 
 constexpr std::uint32_t kDefaultLimit = 30;
-constexpr std::size_t kLinesPerFile = 5;  // in the log of a directory
 // So many lines are read before they are printed, to find the widths of their columns.
 constexpr std::size_t kAlignedLines = 1000;
 
@@ -50,14 +50,14 @@ class DiscardedVersions {
     std::map<std::string, SavedPath> saved_;
 };
 
-std::string details_of(const FileVersion& version, bool discarded) {
+std::string details_of(const Run& run, const FileVersion& version, bool discarded) {
     std::string text;
     const auto add = [&text](bool wanted, const std::string& detail) {
         text += wanted ? (text.empty() ? "  (" : ", ") + detail : "";
     };
     const bool found = version.action == cfs::control::action::kFound;
     add(version.exists, std::to_string(version.size) + (version.size == 1 ? " byte" : " bytes"));
-    add(version.owner_only, "root only");
+    add(run.is_closed(version), "root only");
     add(!version.other.empty(), (version.exists ? "from " : "to ") + file_label(version.other));
     add(version.changes > 1, std::to_string(version.changes) + " changes");
     add(!version.exact && !found, "by catching up");
@@ -87,13 +87,14 @@ class LogOutput {
         }
     }
 
-    void finish(bool more, bool unknown_authors) {
+    void finish(bool more, bool unknown_authors, const std::string& silence) {
         print_held();
         std::ostream& out = run_->context.out;
         if (json_) {
             out << (printed_ == 0 ? "{\n  \"changes\": []" : "\n  ]")
                 << ",\n  \"more\": " << (more ? "true" : "false")
-                << (unknown_authors ? ",\n  \"unknown_authors\": true" : "") << "\n}\n";
+                << (unknown_authors ? ",\n  \"unknown_authors\": true" : "")
+                << (silence.empty() ? "" : ",\n  \"only_own_history\": true") << "\n}\n";
             return;
         }
         if (printed_ == 0) {
@@ -104,8 +105,9 @@ class LogOutput {
         }
         if (unknown_authors) {
             run_->context.err << "Some changes have no known author, and are not shown. Leave out "
-                                 "-by to see them, or ask another node with -node.\n";
+                                 "-by to see them.\n";
         }
+        run_->note_silence(silence);
     }
 
   private:
@@ -122,7 +124,7 @@ class LogOutput {
         return padded(version.time == 0 ? "-" : file_time_text(version.time), kTimeWidth) +
                padded(printable_path(run_->node_of(version)), node_width_) +
                padded(version.action, action_width_) + version_label(version) +
-               details_of(version, discarded) + '\n';
+               details_of(*run_, version, discarded) + '\n';
     }
 
     // With all that comes before it, indented as if the whole list were printed at once.
@@ -147,19 +149,20 @@ class LogOutput {
 };
 
 // Whether -by has left out changes that may be that author's.
-FileHistory::Result<bool> has_unknown_authors(Run& run, const std::string& path) {
+FileHistory::Result<bool> has_unknown_authors(Run& run, const std::string& path,
+                                              MissedChanges& missed) {
     cfs::control::HistoryFilter anyone = run.filter;
     anyone.by.clear();
     bool found = false;
     const auto searched = run.history.search(path, anyone, [&](const FileVersion& version) {
         found = passes(version, anyone) && version.action != cfs::control::action::kFound &&
-                !version.author.is_known();
+                !version.author.is_known() && !missed.replaces(version);
         return !found;
     });
     if (!searched) {
         return totem::Unexpected{searched.error()};
     }
-    return found;
+    return found || missed.has_unknown_authors();
 }
 
 }  // namespace
@@ -171,23 +174,30 @@ int print_log(Run& run) {
     }
     const std::uint32_t limit = run.values.number("limit", kDefaultLimit);
     const bool shorten = limit != 0 && !run.values.flag("json") && run.filter.guest == 0;
+    LogLines lines(named.path, run.filter, {limit, shorten});
+    MissedChanges missed(run.history, lines);
+    if (const auto error = missed.fetch()) {
+        return run.fail(error->text);
+    }
     DiscardedVersions undone(run);
     LogOutput output(run);
-    std::map<std::string, std::size_t> lines;
-    bool more = false;
-    const auto take = [&](const FileVersion& version) {
-        const bool discarded = undone.is_discarded(version);
-        if (!passes(version, run.filter)) {
-            return true;
-        }
-        const bool skip =
-            shorten && version.path != named.path && ++lines[version.path] > kLinesPerFile;
-        const bool full = limit != 0 && output.count() == limit;
-        more = more || skip || full;
-        if (!skip && !full) {
+    const auto print = [&](const FileVersion& version, bool discarded) {
+        if (lines.take(version)) {
             output.add(version, discarded);
         }
-        return !full && run.context.out.good();
+    };
+    const auto print_missed_above = [&](std::uint64_t number) {
+        for (const FileVersion& version : missed.take_above(number)) {
+            print(version, false);
+        }
+    };
+    const auto take = [&](const FileVersion& version) {
+        const bool discarded = undone.is_discarded(version);
+        if (passes(version, run.filter) && !missed.replaces(version)) {
+            print_missed_above(version.number);
+            print(version, discarded);
+        }
+        return !lines.is_full() && run.context.out.good();
     };
     // The version that undid a change has another time and author, and must be seen too.
     const auto problem = run.history.search(
@@ -197,6 +207,7 @@ int print_log(Run& run) {
     if (!problem) {
         return run.fail(problem.error().text);
     }
+    print_missed_above(0);
     if (!problem->empty()) {
         run.context.err << "Changes are not being recorded: " << *problem << '\n';
     }
@@ -205,11 +216,11 @@ int print_log(Run& run) {
         return status;
     }
     const auto unknown = run.filter.by.empty() ? FileHistory::Result<bool>(false)
-                                               : has_unknown_authors(run, named.path);
+                                               : has_unknown_authors(run, named.path, missed);
     if (!unknown) {
         return run.fail(unknown.error().text);
     }
-    output.finish(more, *unknown);
+    output.finish(lines.has_more(), *unknown, missed.silence());
     return run.end_output();
 }
 

@@ -1,13 +1,8 @@
 #include "pvecm/history/undo.h"
 
 #include <cerrno>
-#include <fstream>
-#include <sstream>
-#include <sys/mman.h>
-#include <unistd.h>
 
-#include "totem/net/file_descriptor.h"
-#include "totem/process/child_process.h"
+#include "totem/core/quoting.h"
 
 namespace pvecm {
 
@@ -16,36 +11,22 @@ namespace {
 
 using cfs::control::Error;
 using totem::Unexpected;
-using totem::net::FileDescriptor;
 namespace action = cfs::control::action;
-
-constexpr std::chrono::seconds kDiffTimeout{60};
-
-bool write_whole(const FileDescriptor& file, std::string_view bytes) {
-    return file.valid() && totem::net::write_all(file.get(), bytes);
-}
-
-std::string path_for_child(const FileDescriptor& file) {
-    return "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(file.get());
-}
-
-std::string diff_label(const FileVersion& version) {
-    return version.exists ? version_label(version) : "/dev/null";
-}
 
 Unexpected<Error> failure(const std::string& what, const std::string& path, int error) {
     return {{"cannot " + what + ' ' + file_label(path) + ": " + write_error_text(error) +
              (error == ETIMEDOUT ? "; the change may or may not take effect" : "")}};
 }
 
-Cfsd::Result<Reverted> restore(FileWriter& writer, const FileContent& content) {
+Cfsd::Result<Reverted> restore(FileWriter& writer, const FileContent& content, bool closed) {
     const FileVersion& version = content.version;
     // A directory in the file's place stays.
-    const int error = version.exists
-                          ? writer.write(version.path, content.bytes,
-                                         {.owner_only = version.owner_only, .replaces = true})
-                      : writer.is_directory(version.path) ? EISDIR
-                                                          : writer.remove(version.path);
+    const int error =
+        version.exists
+            ? writer.write(version.path, content.bytes,
+                           {.owner_only = version.owner_only || closed, .replaces = true})
+        : writer.is_directory(version.path) ? EISDIR
+                                            : writer.remove(version.path);
     if (error != 0) {
         return failure(version.exists ? "write" : "remove", version.path, error);
     }
@@ -85,7 +66,12 @@ Cfsd::Result<Reverted> undo_last(const FileHistory& history, FileWriter& writer,
         return Unexpected{Error{file_label(last.path) + " came from " + file_label(known.other) +
                                 ", whose history has gone on since: move or remove it yourself"}};
     }
-    auto done = restore(writer, change->before);
+    if (known.action == action::kChmod && known.owner_only) {
+        return Unexpected{Error{"the last change has closed " + file_label(last.path) +
+                                ", and revert opens no file. To let www-data read it: chmod g+r " +
+                                totem::shell_word(writer.root() + last.path)}};
+    }
+    auto done = restore(writer, change->before, last.owner_only);
     if (done) {
         done->moved_from = known.other;
     }
@@ -94,33 +80,6 @@ Cfsd::Result<Reverted> undo_last(const FileHistory& history, FileWriter& writer,
 
 }  // namespace
 }  // namespace undo
-
-Cfsd::Result<std::string> unified_diff(const FileContent& from, const FileContent& to) {
-    using totem::net::FileDescriptor;
-    const FileDescriptor first(::memfd_create("from", MFD_CLOEXEC));
-    const FileDescriptor second(::memfd_create("to", MFD_CLOEXEC));
-    const FileDescriptor output(::memfd_create("diff", MFD_CLOEXEC));
-    if (!undo::write_whole(first, from.bytes) || !undo::write_whole(second, to.bytes) ||
-        !output.valid()) {
-        return undo::failure("compare", to.version.path, errno);
-    }
-    auto child = totem::process::ChildProcess::start(
-        {"diff", "-u", "--label=" + undo::diff_label(from.version),
-         "--label=" + undo::diff_label(to.version), undo::path_for_child(first),
-         undo::path_for_child(second)},
-        {.out = output.get()});
-    if (!child) {
-        return totem::Unexpected{cfs::control::Error{child.error()}};
-    }
-    const auto status = child->wait(undo::kDiffTimeout);
-    const std::ifstream written(undo::path_for_child(output), std::ios::binary);
-    if (!status || *status > 1 || !written) {
-        return totem::Unexpected{cfs::control::Error{"diff(1) failed"}};
-    }
-    std::ostringstream text;
-    text << written.rdbuf();
-    return text.str();
-}
 
 Cfsd::Result<Reverted> revert_file(const FileHistory& history, FileWriter& writer,
                                    const std::string& path, std::optional<std::uint64_t> number) {
@@ -137,14 +96,15 @@ Cfsd::Result<Reverted> revert_file(const FileHistory& history, FileWriter& write
         return totem::Unexpected{content.error()};
     }
     if (wanted->digest == last->digest && wanted->exists == last->exists &&
-        wanted->owner_only == last->owner_only) {
+        (last->owner_only || !wanted->owner_only)) {
         return Reverted{"unchanged", *wanted};
     }
     if (last->exists && last->digest.empty()) {
         return totem::Unexpected{cfs::control::Error{
             file_label(path) + " is in priv, where a removal cannot be undone: use rm"}};
     }
-    return undo::restore(writer, *content);
+    const auto closed = history.was_closed(path);
+    return closed ? undo::restore(writer, *content, *closed) : totem::Unexpected{closed.error()};
 }
 
 }  // namespace pvecm

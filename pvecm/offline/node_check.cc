@@ -39,13 +39,8 @@ std::set<std::string> running_programs() {
 }
 
 bool may_have_ha_resources(const Context& context) {
-    std::istringstream lines{tree_file(context, "ha/resources.cfg").value_or("")};
-    for (std::string line; std::getline(lines >> std::ws, line);) {
-        if (!line.starts_with('#')) {
-            return true;
-        }
-    }
-    return !tree_file(context, ".members");
+    return lists_ha_resources(tree_file(context, "ha/resources.cfg").value_or("")) ||
+           !tree_file(context, ".members");
 }
 
 Error check_nothing_fences(const Context& context) {
@@ -127,10 +122,24 @@ std::string ha_disarm_state(const Context& context) {
                                                                : "";
 }
 
-bool ha_is_armed(const Context& context) {
+bool ha_runs_here() {
     const std::set<std::string> programs = running_programs();
-    return (programs.contains("pve-ha-lrm") || programs.contains("pve-ha-crm")) &&
-           may_have_ha_resources(context) && ha_disarm_state(context) != "disarmed";
+    return programs.contains("pve-ha-lrm") || programs.contains("pve-ha-crm");
+}
+
+bool lists_ha_resources(const std::string& text) {
+    std::istringstream lines{text};
+    for (std::string line; std::getline(lines >> std::ws, line);) {
+        if (!line.starts_with('#')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool ha_is_armed(const Context& context) {
+    return ha_runs_here() && may_have_ha_resources(context) &&
+           ha_disarm_state(context) != "disarmed";
 }
 
 std::optional<std::string> tree_file(const Context& context, const std::string& name) {

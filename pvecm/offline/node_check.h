@@ -26,6 +26,10 @@ namespace pvecm::offline {
 // Empty unless Proxmox's HA was told to disarm. From "disarming" on, it begins no move of a guest.
 // At "disarmed" its programs still run, but all watchdogs are closed.
 [[nodiscard]] std::string ha_disarm_state(const Context& context);
+// Whether a service of Proxmox's HA runs on this node, with or without guests.
+[[nodiscard]] bool ha_runs_here();
+// `text` is that of ha/resources.cfg.
+[[nodiscard]] bool lists_ha_resources(const std::string& text);
 // Whether Proxmox's HA runs here, and would reset this node if it could not renew its lock.
 [[nodiscard]] bool ha_is_armed(const Context& context);
 

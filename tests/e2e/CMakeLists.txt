@@ -81,6 +81,7 @@ quorate_lab_test(e2e_cfsd_precedence ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_precedence
 quorate_lab_test(e2e_riders ${CMAKE_CURRENT_SOURCE_DIR}/riders_test.py)
 quorate_lab_test(e2e_cfsd_history ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_history_test.py)
 quorate_lab_test(e2e_authors ${CMAKE_CURRENT_SOURCE_DIR}/authors_test.py)
+quorate_lab_test(e2e_history_gaps ${CMAKE_CURRENT_SOURCE_DIR}/history_gaps_test.py)
 quorate_lab_test(e2e_restore ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py)
 quorate_lab_test(e2e_revert ${CMAKE_CURRENT_SOURCE_DIR}/revert_test.py)
 quorate_lab_test(e2e_cfsd_replace ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_replace_test.py)

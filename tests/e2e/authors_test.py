@@ -45,6 +45,9 @@ thread.join()
 save(1000, 'memory: 3\\n')
 api.ask((pve2.VERSION, b''))
 save(100, 'memory: 4\\n')
+api.ask(pve2.log_message(6, 'eve@pve', 'pvedaemon', 'update VM 1000: -memory none'))  # this request fails
+api.ask((pve2.VERSION, b''))
+save(1000, 'memory: 5\\n')
 """
 # 16 programs. Each has files of its own, and they share one. Every content names its writer.
 CROWD = """
@@ -178,7 +181,7 @@ class ThreeNodes(AuthorsTest):
         self.in_mount(1, "python3 -c \"%s\" %s %s" % (DAEMON, os.path.dirname(files.__file__), PASSWORD))
         self.spread(1, 2, 3)
         daemon = "pvedaemon worke"
-        self.wait_authors(2, [], [author(daemon), author(daemon), author(daemon, user="ops@pve!token"), author("sh"),
+        self.wait_authors(2, [], [*[author(daemon)] * 3, author(daemon, user="ops@pve!token"), author("sh"),
                                   author("task UPID:node1", user="anna@pve", task="qmcreate")])
         self.lab.run(1, "perl", "-e", WORKER, "task UPID:node1 -password " + PASSWORD, MOUNT + "/forged", "x")
         self.in_mount(1, "sh -c 'echo 1 >firewall/100.fw' %s; mv %s nodes/node2/qemu-server" % (PASSWORD, GUEST))
@@ -201,6 +204,7 @@ class ThreeNodes(AuthorsTest):
         self.assertEqual(actions("-since", "yesterday", "-until", "today"), actions())
         self.assertEqual(self.pvecm(3, "log", "c", "-until", "1d"), "No such changes are recorded.\n")
         self.assertIn("has no history", self.pvecm(3, "log", "typo", "-since", "1d", status=1))
+        self.assertEqual(actions("-since", "-1h", "-until", "now"), actions())
         self.assertIn("is no time. Examples: 2027-01-05", self.pvecm(3, "log", "-since", "last night", status=255))
         self.assertIn("is before -since", self.pvecm(3, "log", "-since", "1h", "-until", "2h", status=255))
 
@@ -226,7 +230,8 @@ class ThreeNodes(AuthorsTest):
         self.start(1)
         self.wait_writable([1])
         self.in_mount(1, "cp e/a a")
-        self.wait_authors(1, ["a"], [author("cp"), None, author("sh")])
+        self.wait_authors(1, ["a", "-node", "01"], [author("cp"), None, author("sh")])
+        self.wait_authors(1, ["a"], [author("cp"), author("rm"), author("sh")])
         self.wait_authors(3, ["a"], [author("cp")])
         self.kill(1)
         self.stop(3)
@@ -274,13 +279,16 @@ class ThreeNodes(AuthorsTest):
         self.assertIn("has no changes from before", self.pvecm(2, "diff", "-since", "1w"))
         self.start(3)
         self.wait_writable([3])
-        self.assertEqual(diff(3, "d"), (below, dict.fromkeys(below, "gap")))
-        self.assertEqual(diff(3, "moved"), ({}, {"/moved": "gap"}))
+        self.assertEqual(diff(3, "d", "-node", "node3"), (below, dict.fromkeys(below, "gap")))
+        self.assertEqual(diff(3, "moved", "-node", "node3"), ({}, {"/moved": "gap"}))
+        self.assertEqual(diff(3), diff(2))
         self.assertEqual(diff(3, "-node", "node1"), diff(2))
         self.stop(2)
         self.shell(2, "rm %s/history.db*" % STATE)
         self.start(2)
-        self.assertEqual(diff(2, "d"), ({}, {"/d/edited": "gap", "/d/new": "gap"}))
+        self.wait_writable([2])
+        self.assertEqual(diff(2, "d", "-node", "node2"), ({}, {"/d/edited": "gap", "/d/new": "gap"}))
+        self.assertEqual(diff(2, "d"), (below, {}))
         self.assertIn("name a file", self.pvecm(1, "diff", status=255))
         self.assertIn("without @N", self.pvecm(1, "diff", "-since", "1h", "moved@3", status=255))
 
@@ -318,7 +326,7 @@ class ThreeNodes(AuthorsTest):
         self.assertEqual(self.read(2, "a"), "2\n")
         self.assertNotRegex(self.log(2), "history|ignoring|malformed")
         self.run_release(2, harness.BIN)
-        self.wait_authors(2, ["a", "-since", "1h"], [None, None, None, author("sh")])
+        self.wait_authors(2, ["a", "-since", "1h", "-node", "2"], [None, None, None, author("sh")])
         self.pvecm(2, "revert", "a")
         self.assertEqual(self.read(2, "a"), "3\n")
 

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""pvecm restore saves the present files before it replaces or removes any."""
+"""pvecm restore saves the present files before it replaces or removes any. It opens no closed file, and refuses
+while HA runs."""
 
 import json
 import re
 import unittest
 
 import files
+import harness
 from harness import BIN, OURS
 
 BACKUPS = files.STATE + "/backup"
@@ -55,7 +57,7 @@ class Restore(files.FilesTest):
         self.assertEqual([self.read(1, "a note"), self.read(1, KEY)], ["today\n", "later"])
 
         before = self.copies()
-        self.in_mount(1, "rm user.cfg")
+        self.in_mount(1, "chmod 640 user.cfg; rm user.cfg")
         self.assertEqual(self.pvecm(1, "restore", "/run/old.db", "user.cfg"), "restored: /etc/pve/user.cfg\n")
         self.assertEqual(self.copies(), before)
 
@@ -87,6 +89,87 @@ class Restore(files.FilesTest):
         self.assertRegex(self.pvecm(1, "restore", "/run/old.db", "-yes", "-json", status=255),
                          r"^nothing was restored, because the present files cannot be saved: %s.* full.*\n$" % BACKUPS)
         self.assertEqual((self.in_mount(1, CONTENTS), self.shell(1, "find " + BACKUPS)), before)
+
+    def readable(self):
+        """What www-data can read."""
+        return set(self.lab.run(1, "setpriv", "--reuid=33", "--regid=33", "--clear-groups", "sh", "-c",
+                                "cd /etc/pve; grep -rls . *", check=False).splitlines()) - {"corosync.conf"}
+
+    def test_what_chmod_has_closed_stays_closed(self):
+        self.in_mount(1, "mkdir d; echo old | tee same edited removed d/old")
+        self.pvecm(1, "backup", "/run/open.db")
+        old = {name: re.search(r"\S+@\d+", self.pvecm(1, "log", name))[0] for name in ("same", "edited", "removed")}
+        still_open = {"user.cfg", "a note"}
+        self.in_mount(1, "sleep 2; chmod 700 same edited removed d; echo secret >d/new")
+        self.assertIn("revert opens no file", self.pvecm(1, "revert", "same", status=1))
+        for commands in ([["restore", "/run/open.db", "-yes", "-keep-new"]], [["restore", "/run/open.db", "-yes"]],
+                         [["revert", version] for version in old.values()]):
+            self.in_mount(1, "echo new >edited; rm removed")
+            said = "".join(self.pvecm(1, *words) for words in commands)
+            self.assertEqual((self.readable(), self.in_mount(1, "cat edited removed")), (still_open, "old\nold\n"))
+            self.assertRegex(said, r"(?s)stays closed.*/etc/pve/edited.*/etc/pve/removed")
+        said = self.pvecm(1, "restore", "/run/open.db")
+        self.assertIn("nothing to restore", said)
+        self.shell(1, re.search("chmod g.*", said)[0])
+        self.assertEqual(self.readable(), {*still_open, "same", "edited", "removed", "d/old"})
+
+
+class BesideHa(files.FilesTest):
+    GUEST = "nodes/node%d/qemu-server/100.conf"
+
+    def setUp(self):
+        super().setUp()
+        self.ring([OURS] * 2)
+        self.in_mount(1, "mkdir -p ha nodes/node1/qemu-server nodes/node2/qemu-server; echo old | tee user.cfg " +
+                      self.GUEST % 1)
+        self.pvecm(1, "backup", "/run/without-ha.db")
+        self.write(1, "ha/resources.cfg", "vm: 100\n")
+        self.pvecm(1, "backup", "/run/old.db")
+        self.in_mount(1, "echo new >user.cfg; mv %s %s" % (self.GUEST % 1, self.GUEST % 2))
+
+    def run_lrm(self, node):
+        self.shell(node, "cp /bin/sh /run/pve-ha-lrm")
+        self.lab.lab("start", str(node), "lrm", "/run/pve-ha-lrm", "-c",
+                     "while date >/etc/pve/nodes/node%d/lrm_status; do sleep 1; done" % node)
+        harness.wait_for("its status", lambda: "lrm_status" in self.listing(1, "nodes/node%d" % node), 20)
+
+    def assert_refused(self, *words):
+        self.assertRegex(self.pvecm(1, "restore", *words, "-yes", status=255),
+                         r"(?s)^nothing was restored, because HA.*systemctl stop pve-ha-lrm.*systemctl stop pve-ha-crm")
+        self.assertEqual(self.listing(1, "nodes/node2/qemu-server"), ["100.conf"])
+
+    def test_ha_on_this_node(self):
+        self.run_lrm(1)
+        for words in [], ["-keep-new"], [files.MOUNT], ["nodes"], ["nodes/node2"]:
+            self.assert_refused("/run/old.db", *words)
+        self.assert_refused("/run/without-ha.db")
+        self.assertIn("user.cfg", self.pvecm(1, "restore", "/run/old.db", "-dry-run"))
+        self.pvecm(1, "restore", "/run/old.db", "-to", "/run/extracted")
+        self.pvecm(1, "restore", "/run/old.db", "user.cfg", "-yes")
+        self.assertEqual(self.read(2, "user.cfg"), "old\n")
+
+        self.write(1, "ha/manager_status", '{"disarm": {"mode": "ignore", "state": "disarmed"}}')
+        self.write(1, "user.cfg", "new")
+        self.pvecm(1, "restore", "/run/old.db", "-keep-new", "-yes", status=1)  # the guest cannot have two files
+        self.assertEqual(self.read(1, "user.cfg"), "old\n")
+
+        # Proxmox's HA services also run where they have no guests.
+        self.in_mount(1, "rm ha/*")
+        self.assert_refused("/run/old.db")
+        self.pvecm(1, "restore", "/run/without-ha.db", "-yes")
+        self.assertEqual(self.listing(1, "nodes/node1/qemu-server"), ["100.conf"])
+
+    def test_ha_on_another_node(self):
+        self.run_lrm(2)
+        self.assert_refused("/run/old.db")
+
+    @harness.long_only
+    def test_ha_has_just_stopped(self):
+        self.run_lrm(2)
+        self.lab.end(2, "pve-ha-lrm")
+        self.in_mount(2, "sleep 2")  # for its last write
+        self.pvecm(1, "restore", "/run/old.db", "-yes")
+        self.assertEqual(self.listing(1, "nodes/node1/qemu-server"), ["100.conf"])
 
 
 if __name__ == "__main__":

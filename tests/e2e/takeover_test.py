@@ -75,7 +75,8 @@ class Takeover(files.FilesTest):
         for path in ".", "./priv/key", "y/..":
             self.assertIn("is not in the backup", self.shell(
                 1, "cd /etc/pve/user.cfg/x; ! %s/pvecm restore /run/backup.db %s -yes 2>&1" % (harness.BIN, path)))
-        self.pvecm(1, "restore", "/run/backup.db", typed="yes\n")
+        self.assertIn("chmod g+r /etc/pve/open\n", self.pvecm(1, "restore", "/run/backup.db", typed="yes\n"))
+        self.shell(1, "chmod g+r /etc/pve/open")
         harness.wait_for("the restored files on node 3", lambda: self.shell(3, LISTING) == before, 10)
         self.assertIn("nothing to restore", self.pvecm(1, "restore", "/run/backup.db"))
         self.pvecm(1, "restore", "/run/backup.db", "qemu-server/100.conf", "-to", "/run/extracted")

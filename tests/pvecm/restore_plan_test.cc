@@ -52,6 +52,34 @@ TEST(RestorePlan, HaStatusIsReplacedOnlyIfItIsNamed) {
     EXPECT_EQ(steps({{"/ha/manager_status"}}), Steps{"differs /ha/manager_status"});
 }
 
+TEST(RestorePlan, WhatIsClosedStaysClosed) {
+    cfs::testing::Replica backup;
+    cfs::testing::Replica now;
+    for (cfs::testing::Replica* each : {&backup, &now}) {
+        each->mkdirs("directory");
+        each->mkdirs("nodes/a/lxc");
+        each->mkdirs("nodes/b/lxc");
+        each->put("same", "same");
+        each->put("edited", each == &now ? "new" : "old");
+    }
+    backup.put("nodes/a/lxc/100.conf", "x");
+    now.put("nodes/b/lxc/100.conf", "x");
+    backup.put("retyped", "x");
+    now.mkdirs("retyped");
+    backup.put("open", "x");
+    for (const char* path : {"directory", "same", "edited", "nodes/b/lxc/100.conf", "retyped"}) {
+        now.apply(cfs::SetOwnerOnly{now.inode(path), true});
+    }
+    Steps written;
+    for (const SavedFile& step : plan_restore(backup.state.tree(), now.state.tree(), {})) {
+        if (step.current != SavedFile::kPresent) {
+            written.push_back((step.owner_only ? "closed " : "open ") + step.file.path);
+        }
+    }
+    EXPECT_EQ(written, (Steps{"closed /edited", "closed /nodes/a/lxc/100.conf", "open /open",
+                              "closed /retyped"}));
+}
+
 TEST(RestorePlan, KeepNewRemovesNothing) {
     EXPECT_EQ(steps({{"/edited", "/new", "/retyped"}, true}),
               (Steps{"differs /edited", "missing /retyped"}));

@@ -1,0 +1,22 @@
+// The files that chmod has closed since a backup, and that its restore leaves closed.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "pvecm/backup/restore_plan.h"
+#include "pvecm/command.h"
+
+namespace pvecm {
+
+// Closes the files that `plan` creates, if the history shows that they were closed when they were
+// removed. Warns if the history cannot be read.
+void close_returning_files(const Context& context, std::vector<SavedFile>& plan);
+
+// The paths that are open in `backup`, and closed after `plan` has been applied to `current`.
+[[nodiscard]] std::vector<std::string> closed_since(const cfs::TreeView& backup,
+                                                    const cfs::TreeView& current,
+                                                    const RestoreScope& scope,
+                                                    const std::vector<SavedFile>& plan);
+
+}  // namespace pvecm
