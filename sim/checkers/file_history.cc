@@ -1,5 +1,7 @@
 #include "sim/checkers/file_history.h"
 
+#include <algorithm>
+#include <ranges>
 #include <string>
 
 #include "cfs/core/replica/promise_record.h"
@@ -81,13 +83,25 @@ void FileHistory::on(const FileApplied& event) {
     }
 }
 
+// A learner has other votes than the epoch, and stores its promise only with the adopted state.
+bool FileHistory::joins_open_epoch(const FileAdopted& event) const {
+    const auto is_its_quorum = [&](std::uint32_t node) {
+        return (event.members & mask_of(node)) != 0 &&
+               ledger_->replica(node).promise == event.epoch &&
+               ledger_->may_suffice(node, event.members);
+    };
+    return event.epoch > ledger_->replica(event.where.node).promise &&
+           opened_.contains(event.epoch) &&
+           std::ranges::any_of(std::views::iota(0U, kNodesMax), is_its_quorum);
+}
+
 void FileHistory::on(const FileAdopted& event) {
     const Ref after = ledger_->replica(event.where.node).applied;
     if (after != FileLedger::kRoot && ledger_->step(after).kind == 0 &&
         !ledger_->strange(event.after)) {
         violate(event.where, "S19", text(event.after) + " adopted, where no replica ever was");
     } else if (applies("S7", lost_majority(*ledger_)) &&
-               !ledger_->may_suffice(event.where.node, event.members)) {
+               !ledger_->may_suffice(event.where.node, event.members) && !joins_open_epoch(event)) {
         violate(event.where, "S7",
                 text(event.after) + " adopted in a view of " + members_text(event.members));
     }

@@ -31,6 +31,7 @@ class FileHistory : public Checker {
   private:
     using Ref = FileLedger::Ref;
     void check_effects(const Where& where, std::uint64_t ticket);
+    [[nodiscard]] bool joins_open_epoch(const FileAdopted& event) const;
     // The node goes on from `state`, which lacks the last acknowledged operation.
     void check_loss(const Where& where, Ref state, bool stale);
 

@@ -102,6 +102,29 @@ TEST_P(PlantedFileBug, IsCaught) {
     EXPECT_EQ(h.property(), GetParam().property);
 }
 
+// Node 1 joins the epoch of node 0. By the file of the nodes in `outdated`, the two are no quorum.
+std::string adoption_by_a_learner(bool opened, std::initializer_list<std::uint32_t> outdated) {
+    FileTale h;
+    h.form_files();
+    ClusterConfig heavy{1, 0b111, Votes{}, 0};
+    heavy.votes.give(2, 3);
+    for (const std::uint32_t node : outdated) {
+        h.publish(FileVotes{FileTale::at(node), 5, 5, false, &heavy});
+    }
+    h.open(2, 0b001);
+    if (opened) {
+        h.publish(FileNotice{FileTale::at(0), cfs::Notice::Kind::kEpochOpened, id_of(0), 2});
+    }
+    h.adopt(1, h.place(0), 0b011);
+    return h.property();
+}
+
+TEST(FileCheckers, ALearnerAdoptsByTheVotesOfAnOpenEpoch) {
+    EXPECT_EQ(adoption_by_a_learner(true, {1}), "");
+    EXPECT_EQ(adoption_by_a_learner(false, {1}), "S7");
+    EXPECT_EQ(adoption_by_a_learner(true, {0, 1}), "S7");
+}
+
 INSTANTIATE_TEST_SUITE_P(State, PlantedFileBug,
                          ::testing::Values(PlantedInFiles{"NotTheSameAtTheEnd", "S1",
                                                           [](FileTale& h) {
