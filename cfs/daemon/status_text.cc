@@ -93,8 +93,9 @@ std::string text_of(const Notice& notice, const Words& words) {
             return "a change was given up: it timed out, and may or may not take effect";
         case Kind::kOverridden:
             return std::format(
-                "a side that wrote under an override was kept. Its files, fetched from {}, changed "
-                "{} files on this node",
+                "a side that wrote without a majority of cfsd was kept. Its files, fetched from "
+                "{}, "
+                "changed {} files on this node",
                 who, notice.number);
         case Kind::kVerdict:
             return notice.node == totem::kNoNode ? "no side is kept yet"

@@ -123,6 +123,23 @@ class Device(proxmox_lab.DeviceTest):
         self.assertNotIn("no_replica_quorum", self.problems(2))
 
     @harness.long_only
+    def test_an_outdated_node_writes_alone_and_no_override_is_blamed(self):
+        self.begin_with_device()
+        self.power_off(2)
+        self.wait_status([1], 60, writable=True, synced=[1])
+        self.write(1, "missed", "x")
+        self.power_off(1)
+        self.boot(2)
+        self.writes_alone(2)
+        self.work(2)
+        self.boot(1)
+        self.wait_regular([1, 2])
+        wait_for("the warning", lambda: "override_kept" in self.problems(1), 15)
+        said = " ".join(self.lab.run(1, harness.client("totemctl"), "explain", check=False).split())
+        self.assertNotIn("override", said)
+        self.assertIn("wrote without a majority of cfsd, and without the latest changes of node1", said)
+
+    @harness.long_only
     def test_one_dies_while_the_switch_is_gone(self):
         self.begin_with_device()
         self.lab.lab("partition", "1", "2", "3")
