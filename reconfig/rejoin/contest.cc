@@ -33,10 +33,14 @@ bool is_superseded(const Standing& older, const Standing& edited) {
 
 }  // namespace
 
+bool has_later_votes(const Standing& theirs, const Standing& own) {
+    return own.is_confirmed() && !is_forked_from(own, theirs) && !theirs.is_draft() &&
+           theirs.file.version > own.file.version && other_votes(own, theirs) &&
+           lists_members(theirs, own);
+}
+
 bool was_replaced(const Standing& own, const Standing& theirs) {
-    return own.contest == Contest::kSoleSinceStart && theirs.contest > Contest::kExempt &&
-           theirs.quorum == Quorum::kMajority && other_votes(own, theirs) &&
-           lists_members(theirs, own) && relate(own, theirs) == Relation::kLaterForced;
+    return own.contest == Contest::kSoleSinceStart && has_later_votes(theirs, own);
 }
 
 bool loses_contest(const Standing& own, const Standing& theirs) {

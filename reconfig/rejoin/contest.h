@@ -11,8 +11,12 @@ namespace reconfig::rejoin {
 // Whether the ring of `own` takes the file of `theirs`, so that they can merge.
 [[nodiscard]] bool loses_contest(const Standing& own, const Standing& theirs);
 
-// Whether `own` is a majority alone that has returned, and `theirs` has taken its votes away. Only
-// a command ends that, since the files of `own` must go too.
+// Whether `theirs` lists the ring of `own`, and has put other votes in force since that ring's
+// confirmed file.
+[[nodiscard]] bool has_later_votes(const Standing& theirs, const Standing& own);
+
+// Whether `own` is a majority alone that has returned, and `theirs` has taken its votes away. A
+// command that ends this must drop the files of `own` too.
 [[nodiscard]] bool was_replaced(const Standing& own, const Standing& theirs);
 
 }  // namespace reconfig::rejoin

@@ -83,7 +83,8 @@ bool is_committed_change(const Encounter& e) {
 }
 
 // The other node is a majority alone, and may have written until it died. Its stale files could
-// displace those of the nodes that have taken its votes away.
+// displace those of the nodes that have taken its votes away. It gives up its quorum instead, or
+// has a committed file in its own tree.
 bool has_replaced_them(const Encounter& e) {
     return e.theirs.contest == Contest::kSoleSinceStart && is_lawful(e.theirs, e.own) &&
            was_in_force(e.own) && e.own.file.version > e.theirs.file.version;

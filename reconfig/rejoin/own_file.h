@@ -27,6 +27,9 @@ class OwnFile {
     // A node that this keeper had gone on without, and has heard with an override since its start;
     // else kNoNode. Both then have files that the other lacks.
     [[nodiscard]] NodeId taken_over_by() const noexcept { return taken_over_by_; }
+    // A node that has taken the votes of this node's ring away while that was gone; else kNoNode.
+    // The ring must not write, even when that node falls silent.
+    [[nodiscard]] NodeId replaced_by() const noexcept { return replaced_by_; }
 
     friend bool operator==(const OwnFile&, const OwnFile&) = default;
 
@@ -41,6 +44,9 @@ class OwnFile {
     void confirm(const Setup& setup, const RingState& ring, const Peers& peers);
     void follow_members(const Setup& setup, const RingState& ring);
     void follow_quorum(const RingState& ring, const Peers& peers);
+    [[nodiscard]] bool is_lone_keeper(const Setup& setup) const;
+    void follow_contest(const Setup& setup, const Peers& peers);
+    void notice_replacement(Instant now, const Setup& setup, const Peers& peers);
     void stop_ignoring(Instant now, const Peers& peers);
     void ignore_outvoted(Instant now, const Peers& peers);
     void notice_takeover(Instant now, const Peers& peers);
@@ -56,7 +62,9 @@ class OwnFile {
     FileId coming_;  // a fetched edit that is not confirmed for all, until the node has loaded it
     bool loaded_in_majority_ = false;  // see Candidate
     bool had_majority_ = false;        // since the start
-    bool lost_member_ = false;         // likewise; only noted in a ring with a sole majority
+    // Since the start, its ring has been a majority of several nodes' votes, or has had a sole
+    // majority and lost a member. So the others cannot have gone on while it was off.
+    bool was_present_ = false;
     // With a device: all nodes that have been members since the ring last gained quorum; ascending.
     std::vector<NodeId> quorate_with_;
     std::vector<NodeId> before_loss_;  // the same without quorum; it counts again when that returns
@@ -66,6 +74,7 @@ class OwnFile {
     // It has started with a stored origin, as a new disk does not, and has had no quorum since.
     bool returning_ = !origin_.seen.empty();
     NodeId taken_over_by_ = kNoNode;
+    NodeId replaced_by_ = kNoNode;
 };
 
 }  // namespace reconfig::rejoin

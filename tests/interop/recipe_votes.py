@@ -49,6 +49,11 @@ def if_warned(lab, node, remedy):
         remedy(lab)
 
 
+def boot_first(first, others):
+    """`others` are shut down, and boot 10 s after `first` have outdone them in writes."""
+    return [shut_down(*others), boot(*first), scribble(first[0]), pause(10), boot(*others)]
+
+
 def heavy_node_dies(give_votes, take_votes):
     """Node 1 is a majority alone, writes much while the others are off, and dies. They go on without its votes."""
     return [give_votes, shut_down(2, 3), scribble(1), off(1), boot(2, 3), pause(10), expected(2, 2), take_votes,
@@ -58,6 +63,8 @@ def heavy_node_dies(give_votes, take_votes):
 BY_HAND = heavy_node_dies([edit(1, SHARED, votes(1, 2)), edit(1, SHARED, votes(1, 3))], edit(2, SHARED, votes(1, 1)))
 SLEEP = by_stack(sh(1, "pvecm sleep node3 -yes; pvecm sleep node2 -yes"), edit(1, SHARED, votes(1, 4)))
 KEEPER = heavy_node_dies(SLEEP, edit(2, SHARED, votes(1, 1)))
+SECOND_VOTE = [edit(1, SHARED, votes(1, 2)), off(1), expected(2, 1), edit(2, SHARED, votes(1, 1), votes(2, 2)),
+               work(2)]
 VOTE_FOR_DEVICE = edit([1, 2], HOST, without_device(), votes(1, 2))
 
 ROWS = [
@@ -157,9 +164,13 @@ ROWS = [
 
     # A node returns whose votes the others have taken away.
     Row("dead_heavy_node_returns", THREE, [BY_HAND, boot(1)]),
-    Row("dead_heavy_node_returns_port_late", THREE, [BY_HAND, boot_late([1], [2, 3])], differs="rival-votes"),
+    Row("dead_heavy_node_returns_port_late", THREE, [BY_HAND, boot_late([1], [2, 3])]),
+    Row("dead_heavy_node_returns_first", THREE, [BY_HAND, boot_first([1], [2, 3])]),
+    Row("dead_heavy_node_of_two_returns_port_late", TWO, [SECOND_VOTE, boot_late([1], [2], seconds=5)]),
+    Row("dead_heavy_node_of_two_returns_first", TWO, [SECOND_VOTE, boot_first([1], [2])]),
     Row("dead_keeper_returns", THREE, [KEEPER, boot(1)]),
     Row("dead_keeper_returns_port_late", THREE, [KEEPER, boot_late([1], [2, 3])]),
+    Row("dead_keeper_returns_first", THREE, [KEEPER, boot_first([1], [2, 3])]),
     Row("removed_node_of_two_boots_first", TWO,
         [off(2), expected(1, 1), delnode(1, 2), work(1), shut_down(1), boot(2), pause(15), boot(1)]),
     Row("removed_node_boots_before_stale_node", THREE,

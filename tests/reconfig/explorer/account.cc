@@ -36,6 +36,16 @@ void Account::account_takeover(unsigned node) {
     own.successors = is_keeper(node) && has(state_.starting, node) ? own.successors : 0;
 }
 
+// The service of a node that has been replaced ends when it hears so.
+void Account::account_presence(unsigned node) {
+    if (quorum(node) == Quorum::kMajority && !rests_on_one_node(*this, node)) {
+        state_.present |= bit(node);
+    }
+    if (has(state_.service, node) && (replacers_of(*this, node) & heard_by(node)) != 0) {
+        state_.witnesses = 0;
+    }
+}
+
 void Account::account_rivals(unsigned node) {
     for (const unsigned member : each(at(node).ring)) {
         FileNo common = at(node).file;
@@ -135,6 +145,7 @@ void Account::account(unsigned node) {
     }
     own.ignored = without(own.ignored, own.ring);
     account_takeover(node);
+    account_presence(node);
     if (site().device != Device::kNone) {
         account_rivals(node);
         account_device(node);
@@ -179,6 +190,15 @@ void Account::check_service() {
         }
     }
     state_.served = state_.service != 0 ? state_.served : FileNo{0};
+}
+
+// An override has the last word.
+void Account::check_replaced(unsigned node) {
+    expect_safe(at(node).ring != bit(node) || at(node).file != state_.lawful ||
+                    cores_->is_draft(at(node).core) || has(state_.overridden, node) ||
+                    quorum(node) == Quorum::kNone ||
+                    (replacers_of(*this, node) & heard_by(node)) == 0,
+                "a node keeps quorum beside those that have taken its votes");
 }
 
 // Without a seal, an outdated node gets the lawful file only by joining a node that has it. The two

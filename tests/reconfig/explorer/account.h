@@ -26,6 +26,7 @@ class Account : public Situation {
     void expect_safe(bool holds, const char* otherwise);
     void account_restore(unsigned node);
     void account_takeover(unsigned node);
+    void account_presence(unsigned node);
     void account_rivals(unsigned node);
     void account_device(unsigned node);
     [[nodiscard]] bool continues_rescue(unsigned node) const;
@@ -33,6 +34,7 @@ class Account : public Situation {
     void account_fetch(unsigned node, const Fetch& fetch);
     void account(unsigned node);
     void check_service();
+    void check_replaced(unsigned node);
     [[nodiscard]] bool brings_up_to_date(Mask ring, unsigned other) const;
     void check_new_quorum(unsigned node, Mask quorate_before);
 

@@ -46,6 +46,9 @@ TEST(ConfigExplorer, UnequalVotes) {
         expect_no_story({.votes = votes}, {1, 6});
     }
 }
+TEST(ConfigExplorer, TwoNodesWithUnequalVotes) {
+    expect_no_story({.nodes = 2, .votes = {2, 1}}, {2, full() ? 9U : 7U});
+}
 TEST(ConfigExplorer, ThreeNodesAndASpare) { expect_no_story({4, true}, {1, full() ? 7U : 4U}); }
 TEST(ConfigExplorer, FourNodesAndOneEdit) { expect_no_story({4}, {1, full() ? 6U : 3U}); }
 TEST(ConfigExplorer, FourNodesAndTwoEdits) { expect_no_story({4}, {2, full() ? 5U : 3U}); }

@@ -64,7 +64,10 @@ struct State {
     // Only set with a device: the last common file of two rival ones that have met in a ring.
     FileNo branch = 0;
     // By File::edit: those that a lone node has forced by hand.
-    std::uint32_t rescues = 0;
+    std::uint16_t rescues = 0;
+    // Since their start, these have been in a majority that needed several nodes, or a member has
+    // left their ring while one node was a majority alone.
+    std::uint16_t present = 0;
 
     friend bool operator==(const State&, const State&) = default;
 };

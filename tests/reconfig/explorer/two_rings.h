@@ -15,4 +15,10 @@ namespace reconfig::rejoin::explorer {
 // Whether `other` runs the edit that `node` has had and lost, and a majority has thus had it.
 [[nodiscard]] bool is_repeated_edit(const Situation& now, unsigned node, unsigned other);
 
+// Whether one member of the node's ring is a majority alone. A keeper counts only without members.
+[[nodiscard]] bool rests_on_one_node(const Situation& now, unsigned node);
+// Whether such a ring has done so since the node's start, and can reach a node that lists it, and
+// has a higher version with other votes. Returns those nodes.
+[[nodiscard]] Mask replacers_of(const Situation& now, unsigned node);
+
 }  // namespace reconfig::rejoin::explorer

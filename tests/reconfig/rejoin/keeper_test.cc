@@ -199,13 +199,30 @@ TEST_F(Keeper, GainsNoQuorumBesideSleepersThatHadNotSeenItsFileConfirmed) {
     EXPECT_FALSE(serves_old_file(60s));
 }
 
-TEST_F(Keeper, InServiceTakesNoFileOfOverriddenSleepers) {
+TEST_F(Keeper, ThatWasOffGivesUpItsQuorumToOverriddenSleepers) {
     override_sleepers();
-    start(1, as_keeper(night(2)));
+    boot_image();
+    run(31s);
     ring({1}, Quorum::kMajority);
     run(5s);
     cut = 0;
+    run(1s);
+    EXPECT_EQ(core(1).former_votes(), votequorum::FormerVotes::absent());
+    ring({1}, Quorum::kNone);
+    EXPECT_FALSE(serves_old_file(10s));
+    EXPECT_EQ(version(1), 2U);
+    EXPECT_EQ(problem(1).remedy, (Remedy{Action::kCopy, NodeId{1}, NodeId{3}, true}));
+    EXPECT_EQ(problem(2).remedy, (Remedy{Action::kCopy, NodeId{1}, NodeId{2}, true}));
+}
+
+TEST_F(Keeper, InServiceTakesNoFileOfOverriddenSleepers) {
+    auto keeper = std::move(hosts[1].core);
+    override_sleepers();
+    hosts[1].core = std::move(keeper);
     run(5s);
+    cut = 0;
+    run(5s);
+    EXPECT_TRUE(may_gain_quorum());
     EXPECT_EQ(version(1), 2U);
     EXPECT_EQ(problem(1).remedy.from, NodeId{1});
     EXPECT_FALSE(problem(1).remedy.drops_files);
