@@ -22,6 +22,10 @@ ssize_t write_within_quota(int fd, const void* data, size_t size, Offset... offs
 template <typename Function>
 void replace_system_call(const char* name, Function* function) {
     sqlite3_vfs* const files = sqlite3_vfs_find("unix");
+    // Both are optional. Without them, an exceeded quota counts as a failing disk.
+    if (files == nullptr || files->iVersion < 3 || files->xSetSystemCall == nullptr) {
+        return;
+    }
     // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): SQLite casts it back
     files->xSetSystemCall(files, name, reinterpret_cast<sqlite3_syscall_ptr>(function));
 }
