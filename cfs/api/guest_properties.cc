@@ -75,14 +75,15 @@ class PartWriter {
         }
     }
 
-    // The last line with a value wins.
+    // The last line with anything after its colon wins. Of only blanks, pmxcfs keeps the last.
     void take_value(std::string_view line) {
         for (std::size_t i = 0; i < names_->size(); ++i) {
             const std::string& name = (*names_)[i];
-            if (line.size() > name.size() && line[name.size()] == ':' && line.starts_with(name)) {
+            if (line.size() > name.size() + 1 && line[name.size()] == ':' &&
+                line.starts_with(name)) {
                 const std::string_view value =
                     boost::trim_copy_if(line.substr(name.size() + 1), is_blank);
-                values_[i] = value.empty() ? values_[i] : value;
+                values_[i] = value.empty() ? line.substr(line.size() - 1) : value;
                 return;
             }
         }
@@ -118,6 +119,9 @@ std::optional<std::string> GuestProperties::of_all(std::shared_ptr<const TreeVie
     auto answer = updated(old, index_.guests(std::move(view)));
     if (!answer) {
         return std::nullopt;
+    }
+    if (answer->text.size() > kKeptAnswerBytesMax) {
+        return std::move(answer->text);
     }
     answers_.push_front(std::move(*answer));
     if (answers_.size() > kAnswersKept) {

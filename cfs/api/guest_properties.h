@@ -33,8 +33,7 @@ class GuestProperties {
     [[nodiscard]] std::optional<std::string> of_all(std::shared_ptr<const TreeView> view,
                                                     const PropertyQuery& query);
 
-    // The largest buffer that a client may have.
-    static constexpr std::size_t kAnswerBytesMax = std::size_t{4} << 20U;
+    static constexpr std::size_t kAnswerBytesMax = std::size_t{64} << 20U;
 
   private:
     // Where the answer has a guest's part.
@@ -50,6 +49,7 @@ class GuestProperties {
         std::vector<Part> parts{};  // ascending by id
     };
     static constexpr std::size_t kAnswersKept = 8;
+    static constexpr std::size_t kKeptAnswerBytesMax = std::size_t{4} << 20U;
 
     [[nodiscard]] static std::optional<Answer> updated(
         const Answer& old, const std::vector<GuestIndex::Guest>& guests);

@@ -16,6 +16,9 @@ namespace ipc = totem::ipc;
 // libqb's headers: 32-bit fields, each aligned to 8 bytes.
 constexpr std::size_t kRequestHeaderBytes = 16;
 using ReplyHeader = std::array<std::int32_t, 6>;  // id, size and error
+using PartHeader = std::array<std::int32_t, 4>;   // flags and index, which follow that header
+constexpr std::int32_t kMoreParts = 2;
+constexpr std::int32_t kLastPart = 4;
 
 bool is_root(std::uint32_t uid, std::uint32_t gid) { return uid == 0 && gid == 0; }
 
@@ -92,10 +95,12 @@ void Service::receive(const ipc::Incoming& incoming) {
     Client& client = found->second;
     client.pending_bytes += incoming.bytes.size();
     if (incoming.kind == ipc::Incoming::Kind::kClosed) {
+        parts_.discard(incoming.connection);
         clients_.erase(found);
     } else if (client.pending.size() == kPendingRequestsMax ||
                client.pending_bytes > kPendingBytesMax) {
         server_.disconnect(incoming.connection);
+        parts_.discard(incoming.connection);
         clients_.erase(found);
     } else {
         std::string& request = client.pending.emplace_back(incoming.bytes.size(), '\0');
@@ -108,20 +113,44 @@ void Service::answer(totem::group::ConnectionId connection, const Client& client
                      std::string_view request) {
     std::int32_t id = 0;
     std::memcpy(&id, request.data(), sizeof id);
-    Reply reply = handler_.answer(client.caller, static_cast<RequestId>(id),
-                                  request.substr(kRequestHeaderBytes));
+    const std::string_view payload = request.substr(kRequestHeaderBytes);
+    const bool continues = id == (kNextPart | kAcceptsParts);
+    if (!continues) {
+        parts_.discard(connection);
+    }
+    const std::size_t room = client.reply_bytes_max - sizeof(ReplyHeader);
+    if ((id & kAcceptsParts) == 0) {
+        const Reply reply = handle(client, id, payload);
+        const Reply too_large{EMSGSIZE};
+        send(connection, id, reply.data.size() > room ? too_large : reply);
+        return;
+    }
+    id &= ~kAcceptsParts;
+    const ReplyPart part = continues ? parts_.next(connection, payload)
+                                     : parts_.first(connection, handle(client, id, payload),
+                                                    room - sizeof(PartHeader));
+    const PartHeader header{part.last ? kLastPart : kMoreParts, 0,
+                            static_cast<std::int32_t>(part.index), 0};
+    send(connection, id, part.reply, header);
+}
+
+Reply Service::handle(const Client& client, std::int32_t id, std::string_view payload) {
+    Reply reply = handler_.answer(client.caller, static_cast<RequestId>(id), payload);
     if (reply.error == ECHRNG) {
         on_unknown_call_(id);
     }
-    if (sizeof(ReplyHeader) + reply.data.size() > client.reply_bytes_max) {
-        reply = {EMSGSIZE};
-    }
-    const auto size = static_cast<std::int32_t>(sizeof(ReplyHeader) + reply.data.size());
-    const ReplyHeader header{id, 0, size, 0, -reply.error, 0};
+    return reply;
+}
+
+void Service::send(totem::group::ConnectionId connection, std::int32_t id, const Reply& reply,
+                   std::span<const std::int32_t> part_header) {
     totem::group::ClientMessage message;
     message.connection = connection;
-    message.head_size = sizeof header;
+    message.head_size = static_cast<std::uint16_t>(sizeof(ReplyHeader) + part_header.size_bytes());
+    const auto size = static_cast<std::int32_t>(message.head_size + reply.data.size());
+    const ReplyHeader header{id, 0, size, 0, -reply.error, 0};
     std::memcpy(message.head.data(), header.data(), sizeof header);
+    std::ranges::copy(std::as_bytes(part_header), message.head.begin() + sizeof header);
     if (!reply.data.empty()) {
         message.body = pool_.copy(std::as_bytes(std::span(reply.data)));
     }

@@ -10,9 +10,11 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
+#include "cfs/api/reply_parts.h"
 #include "cfs/api/request_handler.h"
 #include "totem/core/frame.h"
 #include "totem/ipc/server.h"
@@ -58,8 +60,12 @@ class Service {
     void receive(const totem::ipc::Incoming& incoming);
     void answer(totem::group::ConnectionId connection, const Client& client,
                 std::string_view request);
+    [[nodiscard]] Reply handle(const Client& client, std::int32_t id, std::string_view payload);
+    void send(totem::group::ConnectionId connection, std::int32_t id, const Reply& reply,
+              std::span<const std::int32_t> part_header = {});
 
     RequestHandler handler_;
+    ReplyParts parts_;
     std::function<void(std::int32_t)> on_unknown_call_;
     totem::FramePool pool_;  // outlives the server, which holds frames
     totem::ipc::Server server_;

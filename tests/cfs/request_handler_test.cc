@@ -101,6 +101,22 @@ TEST_F(Pve2Requests, PropertiesFollowEveryChangeOfTheTree) {
     EXPECT_EQ(ask(11, "\x2d\1\0\0lock\0"s).data, locks());
 }
 
+TEST_F(Pve2Requests, OfAPropertyWithOnlyBlanksTheLastBlankCounts) {
+    tree.mkdirs("nodes/a/lxc");
+    tree.put("nodes/a/lxc/100.conf", "lock: a\nlock:\t \n");
+    tree.put("nodes/a/lxc/101.conf", "lock: a\nlock:\n");
+    EXPECT_EQ(locks(), "{\n\"100\":{\"lock\": \" \"},\n\"101\":{\"lock\": \"a\"}\n}\n");
+}
+
+TEST_F(Pve2Requests, ThePropertiesOfAllGuestsMayExceedAnyBuffer) {
+    tree.mkdirs("nodes/a/lxc");
+    for (int guest = 100; guest < 130; ++guest) {
+        tree.put("nodes/a/lxc/" + std::to_string(guest) + ".conf",
+                 "lock: " + std::string(200000, 'x'));
+    }
+    EXPECT_GT(locks().size(), 30U * 200000);
+}
+
 // Some steps change so much that the index is rebuilt.
 TEST_F(Pve2Requests, KeptAnswersEqualFreshOnesAfterRandomChanges) {
     std::uint64_t state = 1;

@@ -208,7 +208,7 @@ class ThreeNodes(api_lab.ApiTest):
 
     def check_malformed_requests(self):
         client = self.root[1]
-        for number in (0, 9, 14, 2 ** 31 - 1):
+        for number in (0, 9, 14, pve2.NEXT_PART, 2 ** 30 - 1):
             self.assertEqual(client((number, b"")), (ECHRNG, b""))
         for number in (1, 2, 3, 4, 5, 6, 7, 8, 10, 11, 12, 13):
             self.assertEqual(client((number, b"x")), (EINVAL, b""), number)
@@ -246,6 +246,35 @@ class ThreeNodes(api_lab.ApiTest):
         self.wait_reply(back, pve2.get_status("tasklist", "node2"), (0, b"[2]\0"))
         self.wait_reply(back, METRICS, (0, self.dump))
         wait_for("the whole log", lambda: back.messages() == ["starting cluster log"] + log, 15)
+
+    def test_replies_in_parts(self):
+        self.ring([OURS])
+        client, large = self.connect(1), pve2.get_config("large")
+        content = bytes(range(256)) * 4096
+        self.lab.run(1, "python3", "-c", "open('/etc/pve/large', 'wb').write(bytes(range(256)) * 4096)")
+        for each in client, self.connect(1, WWW, 20000), self.connect(1, ROOT, 2 << 20):
+            self.assertEqual(pve2.fetch(each, large), (0, content))
+            self.assertEqual(pve2.fetch(each, VERSION), each(VERSION))
+            self.assertEqual(pve2.fetch(each, pve2.get_config("none")), (ENOENT, b""))
+        samples = {"pve-vm-9.0/%d" % guest: "%d:%s" % (guest, "1" * 4000) for guest in range(100, 700)}
+        for key, data in samples.items():
+            self.assertEqual(pve2.fetch(client, pve2.set_status("rrd/" + key, pve2.text(data))), OK)
+        dump = "".join("%s:%s\n" % sample for sample in samples.items()).encode() + b"\0"
+        self.assertEqual(pve2.fetch(client, METRICS), (0, dump))
+        self.assertEqual(client(METRICS), (EMSGSIZE, b""))
+
+        # The rest is that of the file as it was, and any other request discards it.
+        self.assertEqual(pve2.split_part(client(pve2.in_parts(large))[1]), (pve2.MORE_PARTS, 0, content[:-40]))
+        self.write(1, "large", "short")
+        self.assertEqual(pve2.split_part(client(pve2.next_part(1))[1]), (pve2.LAST_PART, 1, content[-40:]))
+        client(pve2.in_parts(METRICS))
+        client(VERSION)
+        self.assertEqual(client(pve2.next_part(1))[0], EINVAL)
+
+        self.assertNotIn("unknown_request", self.attempt(1, "health", "--json")[1])
+        self.assertEqual(pve2.fetch(client, (14, b"")), (ECHRNG, b""))
+        self.wait_log(1, "pve2 call 14")
+        self.assertIn("unknown_request", self.attempt(1, "health", "--json")[1])
 
     def test_a_new_node_does_not_inherit_the_values_of_its_id(self):
         self.ring([OURS] * 3)

@@ -9,10 +9,12 @@ import json
 import os
 import struct
 import sys
-from typing import Optional, Tuple
+from typing import Callable, List, Optional, Tuple
 
 VERSION, CLUSTER_INFO, GUEST_LIST, SET_STATUS, GET_STATUS, GET_CONFIG, LOG_MESSAGE, GET_LOG = range(1, 9)
 RRD_DUMP, GUEST_PROPERTY, VERIFY_TOKEN, GUEST_PROPERTIES = range(10, 14)
+NEXT_PART, ACCEPTS_PARTS = 1 << 16, 1 << 30  # a request, and a bit in the id of any request
+MORE_PARTS, LAST_PART = 2, 4
 BUFFER_BYTES = 8192 * 128
 TIMEOUT_MS = 20000
 
@@ -56,6 +58,35 @@ def guest_properties(guest: int, *names: str) -> Request:
     return GUEST_PROPERTIES, struct.pack("<IB", guest, len(names)) + b"".join(map(text, names))
 
 
+def in_parts(request: Request) -> Request:
+    """As the clients of Proxmox VE 9.3 send it."""
+    return request[0] | ACCEPTS_PARTS, request[1]
+
+
+def next_part(index: int) -> Request:
+    return in_parts((NEXT_PART, struct.pack("<I", index)))
+
+
+def split_part(data: bytes) -> Tuple[int, int, bytes]:
+    """The flags, the index and the data in a reply to in_parts()."""
+    flags, index = struct.unpack_from("<I4xI4x", data)
+    return flags, index, data[16:]
+
+
+def fetch(ask: Callable[[Request], Reply], request: Request) -> Reply:
+    """The whole reply, from all its parts."""
+    parts: List[bytes] = []
+    while True:
+        error, data = ask(next_part(len(parts)) if parts else in_parts(request))
+        flags, index, data = split_part(data)
+        if error:
+            return error, data
+        assert flags in (MORE_PARTS, LAST_PART) and index == len(parts), (flags, index)
+        parts.append(data)
+        if flags == LAST_PART:
+            return 0, b"".join(parts)
+
+
 class Connection:
     """Raises OSError when the service refuses it or disconnects it."""
 
@@ -92,7 +123,7 @@ class Connection:
         if size < 0:
             raise OSError(-size, "no reply")
         answered, claimed, error = struct.unpack_from("<i4xi4xi4x", self.buffer)
-        assert (answered, claimed) == (number, size) and error <= 0, (answered, claimed, error)
+        assert (answered, claimed) == (number & ~ACCEPTS_PARTS, size) and error <= 0, (answered, claimed, error)
         return -error, ctypes.string_at(ctypes.addressof(self.buffer) + 24, size - 24)
 
 
