@@ -1,7 +1,7 @@
 # cfsd: the replica, its store, the mount and the ring daemon's doors wired together. The library is
 # for its tests.
 quorate_shell(cfs_daemon_lib
-    asides.cc catch_up_wait.cc config_copy.cc daemon.cc first_config.cc group_thread.cc host_config.cc instants.cc mode.cc options.cc published.cc
+    asides.cc catch_up_wait.cc cluster_id_generator.cc config_copy.cc daemon.cc first_config.cc group_thread.cc host_config.cc instants.cc mode.cc options.cc published.cc
     status_log.cc status_text.cc store_thread.cc mount_guard.cc opened_store.cc precedence.cc ring_start.cc web_access.cc
     api/api_backend.cc api/api_thread.cc api/rrd_writer.cc api/shared_status.cc api/status_group.cc
     control/control_peers.cc control/control_socket.cc control/control_thread.cc control/file_pages.cc
@@ -15,7 +15,7 @@ quorate_shell(cfs_daemon_lib
 target_link_libraries(cfs_daemon_lib PRIVATE CLI11::CLI11 ${CMAKE_DL_LIBS})
 target_compile_definitions(cfs_daemon_lib PRIVATE QUORATE_RELEASE="${PROJECT_VERSION}")
 quorate_cold(cfs_daemon_lib
-    "asides|catch_up_wait|daemon|first_config|mode|mount_guard|opened_store|options|ring_start|status_|web_access|config/|control/|pmxcfs/takeover|history/history_requests|alerts/store")
+    "asides|catch_up_wait|cluster_id|daemon|first_config|mode|mount_guard|opened_store|options|ring_start|status_|web_access|config/|control/|pmxcfs/takeover|history/history_requests|alerts/store")
 
 add_executable(cfsd main.cc)
 target_link_libraries(cfsd PRIVATE cfs_daemon_lib quorate_options)

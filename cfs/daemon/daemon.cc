@@ -128,6 +128,7 @@ std::optional<Failure> Daemon::open_all() {
     published_ = std::make_unique<Published>(line_.node_name(), loaded_->state.snapshot(),
                                              [this](bool on) { set_debug(on); });
     web_access_.emplace(line_, *published_, log_);
+    cluster_id_.emplace(line_, *published_, log_);
     store_alerts_.attach(published_->alerts(), takeover_);
     MountOptions options;
     options.path = line_.mount_path();
@@ -171,6 +172,9 @@ std::optional<Failure> Daemon::open_all() {
 // A ring daemon that does not run yet waits for this start. It brings no files meanwhile, and needs
 // its corosync.conf afterwards.
 void Daemon::wait_until_ready() {
+    if (local_) {
+        cluster_id_->generate_at_start();
+    }
     fetch_by_ = steady_clock::now() + kFetchAtMost;
     const bool ring_runs = catch_up_ || ring_daemon_runs(line_);
     const auto is_ready = [&] {
@@ -371,6 +375,7 @@ void Daemon::start_host_files() {
             return;
         }
         web_access_->log_opened_files();
+        cluster_id_->read_host();
         const auto tree = published_->snapshot();
         if (local_) {
             local_config_->poll(*tree, last);
@@ -398,6 +403,7 @@ int Daemon::run() {
         }
         watchdog.feed(group_->rounds());
         mount_->watch();
+        cluster_id_->poll();
         if (stalls.on_progress(clock_now(), group_->rounds())) {
             published_->alerts().raise({Alerts::Cause::kFilesHung, "repeated"},
                                        clock_now() + health::Repeats::kGoesOn);

@@ -16,6 +16,7 @@
 #include "cfs/daemon/alerts/store_alerts.h"
 #include "cfs/daemon/api/api_thread.h"
 #include "cfs/daemon/catch_up_wait.h"
+#include "cfs/daemon/cluster_id_generator.h"
 #include "cfs/daemon/config/local_config.h"
 #include "cfs/daemon/control/control_thread.h"
 #include "cfs/daemon/exit_codes.h"
@@ -89,6 +90,7 @@ class Daemon {
     bool disk_full_ = false;  // at the start
     std::unique_ptr<Published> published_;
     std::optional<WebAccess> web_access_;
+    std::optional<ClusterIdGenerator> cluster_id_;
     std::unique_ptr<Mount> mount_;
     std::atomic<bool> files_lost_{false};  // with the database; nothing shows the empty tree
     Deadline fetch_by_;                    // then their lack is reported, once

@@ -440,6 +440,7 @@ void GroupThread::show_cluster() {
     const auto& cluster = watch_.cluster();
     if (cluster && member_) {
         const std::vector<NodeId>& members = member_->replica().status().members;
+        info.self = self_;
         info.name = cluster->name;
         info.config_version = cluster->config_version;
         info.quorate = member_->client().quorate();

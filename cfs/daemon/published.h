@@ -64,6 +64,8 @@ class Published final : public Files {
     [[nodiscard]] AccessRules access_rules() const override {
         return proxmox_ || follows_quorum_ ? AccessRules::kProxmox : AccessRules::kPlain;
     }
+    [[nodiscard]] IdProtection id_protection() const override { return id_protection_; }
+    void set_id_protection(IdProtection protection) { id_protection_ = protection; }
     [[nodiscard]] bool debug() const override { return debug_; }
     void set_debug(bool on) override;
     [[nodiscard]] std::string cluster_log() const override;
@@ -117,6 +119,7 @@ class Published final : public Files {
     std::atomic<bool> debug_{false};
     bool proxmox_ = false;  // Proxmox VE is installed
     std::atomic<bool> follows_quorum_{false};
+    std::atomic<IdProtection> id_protection_{IdProtection::kNone};
 
     mutable std::mutex mutex_;
     std::shared_ptr<const TreeView> view_;  // by mutex_, as the rest

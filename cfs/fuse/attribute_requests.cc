@@ -80,6 +80,10 @@ void AttributeRequests::set(fuse_req_t request, Inode inode, const WantedAttribu
 
 void AttributeRequests::set_in_tree(fuse_req_t request, const FoundInode& found,
                                     const WantedAttributes& wanted) {
+    if ((wanted.sets_size() || wanted.sets_time()) && context_.is_read_only(found.entry)) {
+        fuse_reply_err(request, EACCES);
+        return;
+    }
     if (sets_own_time(wanted) && wanted.values.st_mtim.tv_sec < 0) {
         fuse_reply_err(request, EINVAL);
         return;

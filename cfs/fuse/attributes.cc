@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "cfs/core/tree/cluster_id.h"
+
 namespace cfs {
 
 namespace {
@@ -80,7 +82,9 @@ mode_t permissions(const TreeView& view, const Entry& entry, bool writable, Acce
 struct stat attributes(const TreeView& view, const Entry& entry, Ownership ownership) {
     const bool directory = entry.is_directory();
     struct stat st = filled(entry, directory ? 0 : entry.content.size(), ownership);
-    st.st_mode = permissions(view, entry, ownership.writable, ownership.rules);
+    const bool is_id =
+        ownership.protects_id && !directory && is_cluster_id(entry.parent, entry.name);
+    st.st_mode = permissions(view, entry, ownership.writable && !is_id, ownership.rules);
     st.st_mode |= directory ? S_IFDIR : S_IFREG;
     st.st_nlink = static_cast<nlink_t>(directory ? 2 + view.subdirectories(entry.inode) : 1);
     if (entry.inode == kRootInode) {

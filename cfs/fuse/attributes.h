@@ -36,6 +36,7 @@ struct Ownership {
     bool writable = false;
     AccessRules rules = AccessRules::kPlain;
     uid_t user = 0;
+    bool protects_id = false;  // the file cluster-id shows no write bit
 };
 
 // The bits of the permissions alone.

@@ -222,10 +222,12 @@ void DeferredRequests::rename(fuse_req_t request, Place from, Place to, unsigned
     const Move change{from_kernel(from.parent), from.name, from_kernel(to.parent), to.name,
                       flags != 0};
     const auto ask = [&](DeferredFiles::CallId call) {
-        // A Put cannot close its file, so the file becomes an ordinary one first.
+        // A Put cannot close its file, and one of the cluster's id would not count as a write. So
+        // the file becomes an ordinary one first.
         const EntryRef source = files_.child(change.parent, change.name);
         if (source &&
-            context_.closed_names.closes_source(thread_of(request), *view, *source, change)) {
+            (is_cluster_id(change.new_parent, to.name) ||
+             context_.closed_names.closes_source(thread_of(request), *view, *source, change))) {
             return files_.use(call, source->inode);
         }
         return files_.rename(call, *view, change, wall_clock());
@@ -244,6 +246,10 @@ void DeferredRequests::rename(fuse_req_t request, Place from, Place to, unsigned
 // ---- files --------------------------------------------------------------------------------------
 
 void DeferredRequests::create(fuse_req_t request, Place place, const fuse_file_info& info) {
+    if (context_.is_reserved(place)) {
+        fuse_reply_err(request, EACCES);
+        return;
+    }
     EntryRef file;
     if (may_be_deferred(info) && wake_ >= 0 && context_.files.defers_files() &&
         !context_.closes_new(request, place)) {
@@ -270,7 +276,11 @@ void DeferredRequests::create(fuse_req_t request, Place place, const fuse_file_i
 
 // The kernel looks a renumbered file up again, since its old inode is stale.
 void DeferredRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& info) {
-    if (is_stored(request, inode, [this, request, inode, info] { open(request, inode, info); })) {
+    const bool changes = (info.flags & O_ACCMODE) != O_RDONLY || (info.flags & O_TRUNC) != 0;
+    if (changes && context_.is_read_only(context_.inodes.view()->find(inode))) {
+        fuse_reply_err(request, EACCES);
+    } else if (is_stored(request, inode,
+                         [this, request, inode, info] { open(request, inode, info); })) {
         ordinary_.files.open(request, inode, info);
     }
 }

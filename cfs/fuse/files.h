@@ -18,6 +18,7 @@
 
 #include "cfs/core/replica/replica.h"
 #include "cfs/core/tree/access.h"
+#include "cfs/core/tree/cluster_id.h"
 #include "cfs/core/tree/operation.h"
 #include "cfs/core/tree/tree_view.h"
 
@@ -59,6 +60,7 @@ struct ClusterInfo {
     bool quorate = false;
     std::vector<ClusterNode> nodes{};
     StatusVersions status_versions{};  // for .version; Files::cluster() leaves it empty
+    NodeId self = totem::kNoNode;
 };
 
 // The changes that this node has acknowledged, and that its disk still lacks.
@@ -111,6 +113,7 @@ class Files {
 
     [[nodiscard]] virtual BacklogSize backlog() const { return {}; }
     [[nodiscard]] virtual AccessRules access_rules() const { return AccessRules::kPlain; }
+    [[nodiscard]] virtual IdProtection id_protection() const { return IdProtection::kNone; }
 
     // More log lines (.debug).
     [[nodiscard]] virtual bool debug() const = 0;

@@ -45,7 +45,21 @@ struct RequestContext {
     uid_t user = 0;   // likewise
 
     [[nodiscard]] Ownership ownership() const {
-        return {group, files.writable(), files.access_rules(), user};
+        return {group, files.writable(), files.access_rules(), user, protects_id()};
+    }
+
+    [[nodiscard]] bool protects_id() const { return files.id_protection() != IdProtection::kNone; }
+    // Whether it is the place of the cluster's id, which no program may create.
+    [[nodiscard]] bool is_reserved(Place place) const {
+        return is_cluster_id(from_kernel(place.parent), place.name) && protects_id();
+    }
+    // Whether it is the file with that id, which no program may change.
+    [[nodiscard]] bool is_read_only(const EntryRef& file) const {
+        return file && !file->is_directory() && is_reserved({to_kernel(file->parent), file->name});
+    }
+    // Whether `file`, which may be null, may leave its place.
+    [[nodiscard]] bool is_removable(const EntryRef& file) const {
+        return !is_read_only(file) || files.id_protection() == IdProtection::kRemovable;
     }
 
     [[nodiscard]] fuse_entry_param entry_reply(const FoundInode& found) const {

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cfs/core/tree/access.h"
+#include "cfs/core/tree/cluster_id.h"
 #include "cfs/core/tree/ha_status.h"
 
 namespace pvecm {
@@ -69,6 +70,9 @@ class RestorePlanner {
         // HA would act on an old status, which may put a guest on a node that it has left.
         if (saved && now && cfs::is_ha_status(path) && !above) {
             return;
+        }
+        if (path == cfs::kClusterIdPath && holds_cluster_id(now)) {
+            return;  // only cfsd writes the id
         }
         if (saved && now && saved->type != now->type) {
             compare(path, nullptr, now);

@@ -6,6 +6,7 @@
 #include <set>
 #include <system_error>
 
+#include "cfs/core/tree/cluster_id.h"
 #include "pvecm/cfsd.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/config_change.h"
@@ -96,9 +97,16 @@ Error purge_directory(Context& context, const std::string& name, bool of_member)
 Error remove_cluster_files(Context& context, const Purge& purge) {
     namespace fs = std::filesystem;
     std::error_code error;
-    fs::remove(context.shared_config_path, error);
-    if (error) {
-        return "cannot remove '" + context.shared_config_path + "' - " + error.message();
+    // The id goes second, so that its removal can never reach the cluster.
+    std::vector<fs::path> files{context.shared_config_path};
+    const fs::path id = mount_of(context) / cfs::kClusterIdName;
+    if (const auto text = read_text(id); text && cfs::is_cluster_id_text(*text)) {
+        files.push_back(id);
+    }
+    for (const fs::path& file : files) {
+        if (fs::remove(file, error); error) {
+            return "cannot remove '" + file.string() + "' - " + error.message();
+        }
     }
     std::vector<std::string> others;
     for (fs::directory_iterator at(mount_of(context) / "nodes", error), end; purge && at != end;

@@ -14,6 +14,7 @@ quorate_test(cfs_store_test
     store/memory_store_test.cc store/store_contract.cc store/sqlite_store_test.cc store/recording_vfs.cc
     store/repairing_store_test.cc store/backlog_test.cc
     DEPENDS cfs_store)
+quorate_test(cfs_quota_test store/sqlite_quota_test.cc DEPENDS cfs_store)
 # One replica catches up with another.
 quorate_test(cfs_transfer_test
     transfer_codec_test.cc transfer_test.cc transfer_safety_test.cc transfer_pacing_test.cc
@@ -77,7 +78,7 @@ add_dependencies(cfs_fuse_mount_test cfs_fake_mount)
 set_tests_properties(cfs_fuse_mount_test PROPERTIES LABELS lab TIMEOUT 1800)
 # The pve2 service, and what it replicates in memory; the control protocol.
 quorate_test(cfs_api_test
-    request_handler_test.cc status_member_test.cc status_test.cc control/protocol_test.cc
+    reply_parts_test.cc request_handler_test.cc status_member_test.cc status_test.cc control/protocol_test.cc
     DEPENDS cfs_api cfs_control totem_doors votequorum_doors)
-quorate_test(cfs_install_timer_test install_timer_test.cc config_file_test.cc DEPENDS cfs_config)
+quorate_test(cfs_install_timer_test install_timer_test.cc config_file_test.cc cluster_id_test.cc DEPENDS cfs_config)
 quorate_core_tests(cfs_tree_test cfs_replica_test)

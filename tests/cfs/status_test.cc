@@ -249,6 +249,21 @@ TEST(ProxmoxVersion, IsThatOfAnInstalledPackage) {
     EXPECT_EQ(proxmox_version(cluster + manager + "deinstall ok config-files\n"), 8U);
 }
 
+TEST(ProxmoxVersion, KnowsTheClusterIdSincePveCluster9113) {
+    const auto knows = [](const std::string& package, const std::string& version) {
+        return proxmox_knows_cluster_id("Package: " + package + "\nVersion: " + version + "\n");
+    };
+    for (const char* version : {"9.1.13", "9.1.17+b1", "9.2", "10.0.0~1"}) {
+        EXPECT_TRUE(knows("pve-cluster", version)) << version;
+    }
+    for (const char* version : {"9.1.12", "9.1.6", "9.0.20", "8.4.14", "x"}) {
+        EXPECT_FALSE(knows("pve-cluster", version)) << version;
+    }
+    EXPECT_TRUE(knows("pve-manager", "9.3.1"));
+    EXPECT_FALSE(knows("pve-manager", "9.1.17"));
+    EXPECT_FALSE(knows("other", "10"));
+}
+
 TEST(UnknownRequests, AreBoundedAndExpire) {
     UnknownRequests unknown;
     const totem::Instant start{};

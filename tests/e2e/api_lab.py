@@ -25,6 +25,12 @@ def start_rrdcached(lab, node):
     wait_for("rrdcached", lambda: "rrdcached.sock" in lab.run(node, "ls", "/run"), 60)
 
 
+def install_package(lab, node, name, version):
+    """cfsd learns the version of Proxmox VE from dpkg's database. This becomes its only package."""
+    lab.write(node, "/var/lib/dpkg/status",
+              "Package: %s\nStatus: install ok installed\nVersion: %s\n" % (name, version))
+
+
 class Client:
     """One connection on a node. A call sends a request and returns the reply."""
 
@@ -84,8 +90,7 @@ class ApiTest(files.FilesTest):
         harness.wait_text("%s on node %d" % (name, node), last, "%s: %s\n" % (sample_time, values))
 
     def install_proxmox(self, node, version):
-        self.lab.write(node, "/var/lib/dpkg/status",
-                       "Package: pve-manager\nStatus: install ok installed\nVersion: %s\n" % version)
+        install_package(self.lab, node, "pve-manager", version)
 
     def signal_rrdcached(self, node, number):
         self.lab.run(node, "kill", "-%d" % number, self.lab.run(node, "cat", "/run/rrdcached.pid").strip())

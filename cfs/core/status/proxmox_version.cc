@@ -1,6 +1,7 @@
 #include "cfs/core/status/proxmox_version.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
 namespace cfs {
@@ -24,7 +25,10 @@ std::string_view dpkg_field(std::string_view stanza, std::string_view name) {
     return {};
 }
 
-std::optional<unsigned> major_version(std::string_view dpkg_status, std::string_view package) {
+using PackageVersion = std::array<unsigned, 3>;  // the numbers that it lacks are 0
+
+std::optional<PackageVersion> package_version(std::string_view dpkg_status,
+                                              std::string_view package) {
     while (!dpkg_status.empty()) {
         const std::string_view stanza = take_until(dpkg_status, "\n\n");
         if (dpkg_field(stanza, "Package") != package ||
@@ -33,10 +37,13 @@ std::optional<unsigned> major_version(std::string_view dpkg_status, std::string_
         }
         std::string_view version = dpkg_field(stanza, "Version");
         version.remove_prefix(version.find(':') + 1);  // the epoch, if any
-        unsigned major = 0;
-        if (std::from_chars(version.data(), version.data() + version.size(), major).ec ==
-            std::errc{}) {
-            return major;
+        PackageVersion numbers{};
+        for (unsigned& number : numbers) {
+            const std::string_view digits = take_until(version, ".");
+            std::from_chars(digits.begin(), digits.end(), number);
+        }
+        if (numbers != PackageVersion{}) {
+            return numbers;
         }
     }
     return std::nullopt;
@@ -45,8 +52,15 @@ std::optional<unsigned> major_version(std::string_view dpkg_status, std::string_
 }  // namespace
 
 std::optional<unsigned> proxmox_version(std::string_view dpkg_status) {
-    const auto manager = major_version(dpkg_status, "pve-manager");
-    return manager ? manager : major_version(dpkg_status, "pve-cluster");
+    const auto manager = package_version(dpkg_status, "pve-manager");
+    const auto version = manager ? manager : package_version(dpkg_status, "pve-cluster");
+    return version ? std::optional(version->front()) : std::nullopt;
+}
+
+bool proxmox_knows_cluster_id(std::string_view dpkg_status) {
+    const auto cluster = package_version(dpkg_status, "pve-cluster");
+    return cluster ? *cluster >= PackageVersion{9, 1, 13}
+                   : package_version(dpkg_status, "pve-manager") >= PackageVersion{9, 2, 33};
 }
 
 }  // namespace cfs

@@ -4,13 +4,15 @@
 #include <array>
 #include <string_view>
 
+#include "cfs/core/tree/cluster_id.h"
+
 namespace cfs {
 
 // In the order in which .version shows them. Clients rely on them, so none of pmxcfs's is missing.
 inline constexpr std::array<std::string_view, 47> kWatchedPaths{
     "corosync.conf",
     "corosync.conf.new",
-    "cluster-id",
+    kClusterIdName,
     "storage.cfg",
     "multipath.cfg",
     "multipath-overrides.conf",

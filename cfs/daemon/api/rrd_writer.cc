@@ -16,9 +16,9 @@
 
 #include "cfs/core/status/proxmox_version.h"
 #include "cfs/core/status/rrd_layout.h"
+#include "cfs/daemon/dpkg_status.h"
 #include "totem/host/thread_shortage.h"
 #include "totem/process/process.h"
-#include "totem/process/read_file.h"
 
 namespace cfs {
 
@@ -83,20 +83,11 @@ class RrdClient {
                "that graph anew, remove the file";
     }
 
-    // Proxmox VE may be upgraded while cfsd runs. Says what went wrong; empty: nothing.
+    // Says what went wrong; empty: nothing.
     std::string read_host() {
+        std::string problem = dpkg_status_.read_if_changed(
+            [this](const std::string& text) { host_.proxmox_version = proxmox_version(text); });
         std::error_code error;
-        std::string problem;
-        const auto written = std::filesystem::last_write_time(dpkg_status_, error);
-        if (!error && written != dpkg_written_) {
-            if (const auto text = totem::process::read_file(dpkg_status_)) {
-                host_.proxmox_version = proxmox_version(*text);
-                dpkg_written_ = written;
-            } else {
-                problem = "the version of Proxmox VE is unknown: " + dpkg_status_ + ": " +
-                          totem::process::read_file_problem(text.error());
-            }
-        }
         host_.has_current_directory =
             std::ranges::any_of(rrd_current_directories(), [&](const std::string& name) {
                 return std::filesystem::is_directory(directory_ + "/" + name, error);
@@ -163,8 +154,7 @@ class RrdClient {
 
     std::string socket_;
     std::string directory_;
-    std::string dpkg_status_;
-    std::optional<std::filesystem::file_time_type> dpkg_written_;  // when it was last read
+    DpkgStatus dpkg_status_;
     RrdHost host_;
     bool loaded_ = false;
     int (*connect_)(const char*) = nullptr;

@@ -6,6 +6,7 @@
 #include <span>
 
 #include "cfs/backup/tree_stream.h"
+#include "cfs/core/tree/cluster_id.h"
 
 namespace cfs {
 
@@ -52,7 +53,10 @@ std::vector<AsideEntry> restorable(const std::vector<AsideEntry>& entries) {
     // cfsd 0.1.0 saved a file that a rename had replaced twice: as removed, and with its content.
     std::map<std::string, EntryRef> by_path;
     for (const AsideEntry& each : entries) {
-        if (!is_lock_path(each.path) && (each.entry || !by_path.contains(each.path))) {
+        // The files that stay have an id of their own, which cannot be replaced.
+        const bool id =
+            each.path == kClusterIdPath && (!each.entry || holds_cluster_id(each.entry));
+        if (!id && !is_lock_path(each.path) && (each.entry || !by_path.contains(each.path))) {
             by_path[each.path] = each.entry;
         }
     }

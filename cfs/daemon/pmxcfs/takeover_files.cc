@@ -14,6 +14,7 @@
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/tree_stream.h"
 #include "cfs/core/replica/histories/lineage.h"
+#include "cfs/core/tree/cluster_id.h"
 #include "cfs/core/tree/ha_status.h"
 #include "cfs/store/backups.h"
 #include "cfs/store/sqlite_open.h"
@@ -84,7 +85,9 @@ std::string fingerprint_text(const TreeView& tree, bool with_empty_queue) {
 }  // namespace
 
 bool is_untouched(const TreeView& tree) {
-    return tree.summary().inodes == 1 && tree.version() <= 1;
+    constexpr std::uint64_t kVersionsOfId = 2;
+    return !has_more_than_id(tree) &&
+           tree.version() <= 1 + kVersionsOfId * (tree.summary().inodes - 1);
 }
 
 std::string fingerprint_of(const TreeView& tree) { return fingerprint_text(tree, false); }
@@ -152,10 +155,9 @@ TakeoverFiles::Found TakeoverFiles::identify(std::optional<TakeoverRecord>& reco
         std::error_code error;
         return std::filesystem::is_empty(config_db_, error) ? Found::kEmpty : Found::kDamaged;
     }
-    const Summary& summary = read->state.tree().summary();
-    const std::string digest = hex_of(summary.digest);
+    const std::string digest = hex_of(read->state.tree().summary().digest);
     if (!record || (digest != record->digest && digest != record->exported)) {
-        return summary.inodes == 1 ? Found::kEmpty : Found::kForeign;
+        return has_more_than_id(read->state.tree()) ? Found::kForeign : Found::kEmpty;
     }
     record->event = digest == record->digest ? record->event : "exported";
     record->digest = digest;

@@ -60,7 +60,7 @@ save_own_files() {
 # Proxmox VE makes these by itself. A node's own keys would break the logins and certificates of the whole cluster.
 is_generated() { # is_generated PATH
     case $1 in
-        priv/lock/* | nodes/*/lrm_status* | ha/manager_status* | corosync.conf) ;;
+        priv/lock/* | nodes/*/lrm_status* | ha/manager_status* | corosync.conf | cluster-id) ;;
         authkey.pub* | priv/authkey.key | pve-www.key | pve-root-ca.pem | priv/pve-root-ca.*) ;;
         nodes/*/pve-ssl.* | nodes/*/ssh_known_hosts | priv/known_hosts) ;;
         *) return 1 ;;

@@ -6,6 +6,7 @@
 #include <type_traits>
 #include <variant>
 
+#include "cfs/core/tree/cluster_id.h"
 #include "cfs/core/tree/ha_status.h"
 #include "cfs/core/tree/operation.h"
 #include "totem/core/invariant_table.h"
@@ -32,6 +33,10 @@ bool names_a_lock(std::string_view path) {
 bool is_write(const Record& record) {
     if (record.outcome.error != Errno::kOk ||
         has_kind<RequestUnlock, Unlock, DiscardChunks>(record)) {
+        return false;
+    }
+    // Only a Put is recorded as a rename with one path, and the mount sends none for this one.
+    if (has_kind<Rename>(record) && record.subject == kClusterIdPath) {
         return false;
     }
     return !has_kind<MakeDirectory, RemoveDirectory, SetTime>(record) ||

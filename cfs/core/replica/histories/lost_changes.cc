@@ -9,6 +9,7 @@
 
 #include "cfs/core/replica/histories/relations.h"
 #include "cfs/core/replica/saved_reason.h"
+#include "cfs/core/tree/cluster_id.h"
 #include "cfs/core/tree/ha_status.h"
 
 namespace cfs::replication {
@@ -228,7 +229,7 @@ void add_removed_files(const State& own, const TreeView& kept,
         }
         std::string path = own.tree().path_of(change.inode);
         if (!kept.resolve(path) && !saved.contains(path) && !names_a_lock(path) &&
-            !is_ha_status(path)) {
+            !is_ha_status(path) && !(path == kClusterIdPath && holds_cluster_id(change.before))) {
             all.entries.push_back({std::move(path), change.before});
         }
     }
