@@ -44,11 +44,6 @@ def follows_token(each, facts):
     return int(each.seen) == token // (4 if each.field == "knet_ping_interval" else 2)
 
 
-def has_the_newer_counters(each, facts):
-    newer = ["cluster-id", "multipath-overrides.conf", "multipath.cfg", "virtual-guest/used-guest-ids"]
-    return each.seen.split() == sorted(each.recorded.split() + newer)
-
-
 def on_node_2(each, facts):
     return each.node == 2
 
@@ -56,7 +51,7 @@ def on_node_2(each, facts):
 is_directory = own("mode", "d.*")
 STORED = r"/etc/pve/(?!\.|(local|lxc|openvz|qemu-server)$).+"
 MTIME, ACCESS = "atime|mtime", "mode|owner"
-RANDOM, RESTARTED = r"random calls \d+", "node 2's filesystem returns .*"
+RANDOM, RESTARTED = r"random calls \d+", "node 2's filesystem returns .*|node 2 starts in local mode|it starts alone"
 RETURNED = "node 2's filesystem returns to the cluster"
 KEYS_SET = "set (?!totem.config_version).*|read-only keys|delete totem.token"
 
@@ -100,14 +95,13 @@ ADMITTED = [
     # pve2
     Entry(PVE2, "`online` in `.members`", r'\.members "node\d"', "line", r'(.*"online": )1(.*) > \1[0]\2',
           when=lambda each, facts: facts[each.node, "answers", "cmap"] != "ok"),
-    Entry(PVE2, "`.version` also has", r"\.version", "keys", ".*", when=has_the_newer_counters),
     Entry(PVE2, "The counter `clinfo`", r"\.members", "cached", "stale > -"),
     Entry(PVE2, "A node that has not published", r'\.members "node4"', "line", r'(.*)} > \1, "ip": "10.99.0.4"}'),
     Entry(PVE2, "A node that returns", r"\.rrd .*", "line", ".* > (TERM|KILL|apart):.*", ".* returns .*|the cut heals"),
     Entry(PVE2, "A node that returns", "status node2 kv/note", "text", "text > -", "the cut heals|all work again"),
-    call(PVE2, "An empty path or key", "ask get_config ''|publish '' x|request (6|11|13) x", "(ENOENT|ok) > EINVAL"),
+    call(PVE2, "An empty path or key", "ask get_config ''|publish '' x|request 6 x", "(ENOENT|ok) > EINVAL"),
     call(PVE2, "A property", "ask guest_properties 100 name name", r'(.*),"name": "a"(.*) > \1\2'),
-    call(PVE2, "A property", "ask guest_property 100 name", r"(.*)\\t(.*) > \1\\\\u0009\2|EIO > {\\n\\n}\\n"),
+    call(PVE2, "A property", "ask guest_property 100 name", r"(.*)\\\\t(.*) > \1\\\\u0009\2|EIO > {\\n\\n}\\n"),
     call(PVE2, "A user without access", "user nobody (ask|publish) .*", "errno -1 > EACCES"),
 
     # cmap

@@ -194,6 +194,26 @@ def request(number, payload=""):
     return send((int(number), expand(payload)))
 
 
+def parts(*steps):
+    """Requests on one connection: `+N` asks for part N, `PATH` for a file in parts, and `=PATH` for a whole one."""
+    def perform_step(step):
+        if step.startswith("="):
+            return attempt(answer, connection, pve2.get_config(step[1:]))
+        error, data = connection.ask(
+            pve2.next_part(int(step)) if step.startswith("+") else pve2.in_parts(pve2.get_config(step)))
+        flags, index, data = pve2.split_part(data)
+        return "%s %d %d %s" % (errno.errorcode.get(error, "ok"), flags, index, brief(data))
+    with contextlib.closing(pve2.Connection()) as connection:
+        return ", ".join(map(perform_step, steps))
+
+
+def fetch(number, payload=""):
+    """As request(), but as a client that accepts parts."""
+    with contextlib.closing(pve2.Connection()) as connection:
+        error, data = pve2.fetch(connection.ask, (int(number), expand(payload)))
+    return errno.errorcode[error] if error else data
+
+
 def publish(key, value=""):
     return send(pve2.set_status(key, expand(value)))
 

@@ -3,6 +3,7 @@
 import glob
 import json
 import os
+import re
 import select
 import subprocess
 import sys
@@ -22,12 +23,11 @@ FILE = twin_runner.File("knet", NODES, "config_version: 1", links=2)
 ENV = ["env", "PATH=/run/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"]
 TOOLS = "corosync-quorumtool", "corosync-cfgtool", "corosync-cmapctl", "corosync-cpgtool"
 DEADLINE = 120  # seconds; it only ends a hang
-# cfsd knows Proxmox VE by the diverted pmxcfs, and its version from dpkg.
+# cfsd knows Proxmox VE by the diverted pmxcfs.
 PREPARE = """mkdir -p /run/bin /run/upper /run/work /var/lib/rrdcached
 mount -t tmpfs tmpfs /var/lib/rrdcached
 mount -t overlay overlay -o lowerdir=/usr/bin,upperdir=/run/upper,workdir=/run/work /usr/bin
 touch /usr/bin/pmxcfs.distrib
-printf 'Package: pve-manager\\nStatus: install ok installed\\nVersion: 9.1.1\\n' >/var/lib/dpkg/status
 while [ $# -gt 0 ]; do ln -s "$2" "/run/bin/$1"; shift 2; done"""
 
 
@@ -39,6 +39,9 @@ class Lab(twin_runner.Lab):
         self.pmxcfs, self.programs = pmxcfs, dict(programs)
         self.names = {"ring": self.daemon, "files": "pmxcfs" if pmxcfs else "cfsd"}
         self.env = ENV + (harness.PEER_ENV if pmxcfs else [])
+        # Older releases do not protect the id, so beside one the nodes have a Proxmox VE without it.
+        self.version = "9.1.6" if self.programs else "9.1.17"
+        self.ids = []  # the cluster ids, in the order of their appearance
         self.probes, self.observers = {}, {node: Observer(node) for node in NODES}
 
     def conf(self):
@@ -64,6 +67,7 @@ class Lab(twin_runner.Lab):
             links = {name: harness.client("totemctl") for name in TOOLS}
             links.update({name: self.program(node, name) for name in self.names.values()})
         self.run(node, "sh", "-ec", PREPARE, "sh", *sum(links.items(), ()), timeout=DEADLINE)
+        api_lab.install_package(self, node, "pve-cluster", self.version)
         self.probes[node] = self.popen(node, *self.env, sys.executable, "-BS", PROBE,
                                        "%s/log/probe%d.log" % (self.state, node), stdin=subprocess.PIPE)
 
@@ -85,6 +89,10 @@ class Lab(twin_runner.Lab):
                          check=False, input=b"", capture_output=True)
             return not self.run(node, "pgrep", "-x", name, check=False)
         wait_for("the end of %s on node %d" % (name, node), ended, DEADLINE)
+
+    def await_id(self, *nodes):
+        for node in nodes if not self.programs else ():
+            self.until(node, "$ test -s /etc/pve/cluster-id")
 
     def rrdcached(self, node):
         api_lab.start_rrdcached(self, node)
@@ -140,6 +148,13 @@ class Lab(twin_runner.Lab):
         self.settle(step)
         return results
 
+    def numbered(self, text):
+        """A cluster's id is random, so only which ids are equal counts."""
+        if not re.fullmatch(r"[a-z2-7]{20}\\n", text):
+            return text
+        self.ids += [] if text in self.ids else [text]
+        return "id %d" % (self.ids.index(text) + 1)
+
     def play(self, step, final):
         """Returns the facts after the step. It observes the nodes again and again, until `final(facts)` is true."""
         results = self.act(step)
@@ -147,6 +162,7 @@ class Lab(twin_runner.Lab):
             facts, reports = dict(results), self.ask(NODES, "observe")
             for node, report in reports.items():
                 facts.update(self.observers[node].facts(report))
+            facts = {key: self.numbered(text) for key, text in facts.items()}
             if final(facts):
                 break
             time.sleep(0.7)

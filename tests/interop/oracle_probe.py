@@ -82,7 +82,7 @@ def service():
         cached(".members", counters["clinfo"], lines(answer(api, VIRTUAL[".members"])))
         guests = json.loads(answer(api, VIRTUAL[".vmlist"])).get("ids", {})
         cached(".vmlist", counters["vmlist"], guests)
-        files = {path: counter for path, counter in counters.items() if re.search("[./]", path)}
+        files = {path: counter for path, counter in counters.items() if re.search("[-./]", path)}
         for number, guest in guests.items():
             folder = guest["type"].replace("qemu", "qemu-server")
             files["nodes/%s/%s/%s.conf" % (guest["node"], folder, number)] = guest["version"]

@@ -31,7 +31,7 @@ def work(text, nodes=ALL):
 
 GUEST = "nodes/node1/qemu-server/100.conf"
 START = [
-    Step("the daemons start", *(("install", node) for node in ALL), *boot(*ALL)),
+    Step("the daemons start", *(("install", node) for node in ALL), *boot(*ALL), ("await_id", *ALL)),
     Step("the first files", (1, "mkdir nodes priv priv/lock", "put user.cfg users", r"put priv/token.cfg 'a!b c\n'")),
     Step("Proxmox's services start", *((node, "services_start") for node in ALL), (1, r"put %s 'name: a\n'" % GUEST)),
 ]
@@ -68,7 +68,7 @@ def requests():
         *("ask verify_token " + token for token in ("'a!b c'", "'a!b'", "'a!b cd'", "''"))))
     odd = (r"name: a", r"name: a\r\n", r"name:a\n", r"name:\n", r" name: a\n", r"name : a\n", r"name: a\nname: b\n",
            r'name: "a" \\ b\n', r"name: a\tb\n", r"name: \xc3\xa4\n", r"[PENDING]\nname: a\n", r"oops\nname: a\n", "",
-           r"name: last\n")
+           r"name: a\nname: \n", r"name: a\nname:\n", r"name:\t \n", r"name: last\n")
     yield Step("properties of guests", (
         1, *("ask guest_property %d name" % number for number in (0, 99, 100, 999)),
         "ask guest_property 100 none", "ask guest_property 100 Name", "ask guest_properties 100",
@@ -80,6 +80,11 @@ def requests():
         1, "ask log_message 3 a@pve tag 'a \"b\"\tc ä €'", "ask log_message 6 '' '' nameless",
         "ask log_message 6 a@pve tag ''", "ask get_log 5 nobody"))
     yield Step("malformed requests", (1, *("request %d x" % number for number in range(15))))
+    yield Step("replies in parts", (
+        1, "write large x*1048576", "parts large +1 +1", "parts large +2 +1", "parts large +0", "parts +1",
+        "parts large =user.cfg +1", "parts large user.cfg +1", "parts large large +1", "parts =large",
+        "parts none empty", "request 65536 xxxx", "fetch 65536", "fetch 9", "fetch 1 x", r"fetch 6 'large\0'",
+        r"user www-data fetch 6 'large\0'", "user www-data parts priv/token.cfg", "unlink large"))
     for name in "www-data", "nobody":
         yield Step("as " + name, (1, *("user %s %s" % (name, call) for call in (
             "ask get_config user.cfg", "ask get_config priv/token.cfg", "ask get_config priv/none",
@@ -189,6 +194,23 @@ def local_mode():
     yield Step("node 2's filesystem returns to the cluster", *boot(2))
 
 
+def cluster_id():
+    rest = {"ring": (1, 3)}
+    changes = ("write cluster-id x", "write cluster-id x creat,excl", "make file cluster-id", "mkdir cluster-id",
+               "rename user.cfg cluster-id", "put cluster-id x")
+    in_place = ("descriptor close cluster-id", "truncate cluster-id 3", "utime cluster-id", "chmod cluster-id 640")
+    writable = "until", 2, "$ stat -c %A /etc/pve/local | grep -q w"
+    yield Step("the id is protected", (1, *changes, *in_place, "unlink cluster-id", "rename cluster-id other",
+                                       "user www-data read cluster-id", "write nodes/cluster-id x"),
+               (1, "$ rm -f /etc/pve/cluster-id.tmp.*"))
+    yield Step("node 2 shuts down", *shut_down(2), **rest)
+    yield Step("node 2 starts in local mode", ("launch", 2, "files", "-l"), writable, **rest)
+    yield Step("it is separated", (2, *in_place, "rename cluster-id other", *changes[:5], "unlink corosync.conf",
+                                   "$ rm /etc/corosync/*"), **rest)
+    yield Step("local mode ends", ("finish", 2, "files", "TERM"), **rest)
+    yield Step("it starts alone", ("launch", 2, "files"), writable, (2, "read cluster-id", "unlink cluster-id"), **rest)
+
+
 def edit(version, script):
     """As Proxmox's manual says. The step goes on when all nodes have loaded the file."""
     return ((1, "$ cd /etc/pve; sed 's/config_version.*/config_version: %d/; %s' corosync.conf >corosync.conf.new"
@@ -249,4 +271,5 @@ def cmap_keys():
 
 # The long ones first.
 SCENES = {scene.__name__: list(scene()) for scene in (
-    ring_restart, cut, cmap_keys, local_mode, files_restart, proxmox_load, random_calls, rare_calls, reload, requests)}
+    ring_restart, cut, cmap_keys, local_mode, files_restart, proxmox_load, random_calls, rare_calls, reload, requests,
+    cluster_id)}
