@@ -63,11 +63,15 @@ def measure(cluster: harness.Cluster, replace: Callable[[int, float], dict[str, 
     return times
 
 
+def cells(rounds: list[list[Times]], work: str, digits: int) -> str:
+    """The time of cfsd, that of pmxcfs, and their ratio. Each round has the times of the two in that order."""
+    columns = zip(*((ours[work], peer[work], peer[work] / ours[work]) for ours, peer in rounds))
+    return " | ".join("%.*f (%.*f-%.*f)" % (digits, statistics.median(each), digits, min(each), digits, max(each))
+                      for each in columns)
+
+
 def show(rounds: list[list[Times]], nodes: int) -> None:
-    """Each round has the times of cfsd, and then those of pmxcfs."""
     print("| nodes | work | cfsd, ms | pmxcfs, ms | speed of cfsd / pmxcfs |\n| --- | --- | --- | --- | --- |")
     for work in rounds[0][0]:
-        columns = zip(*((ours[work], peer[work], peer[work] / ours[work]) for ours, peer in rounds))
-        cells = ("%.3f (%.3f-%.3f)" % (statistics.median(each), min(each), max(each)) for each in columns)
-        print("| %d | %s | %s |" % (nodes, work, " | ".join(cells)))
+        print("| %d | %s | %s |" % (nodes, work, cells(rounds, work, 3)))
     print(flush=True)
