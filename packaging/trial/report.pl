@@ -336,6 +336,13 @@ sub print_moments {
     print_advice(map { $_->[2] } grep { $_->[2]{harmed} && !$_->[1]{harmed} } @rows);
 }
 
+sub passed {
+    my $shown = 'write was lost, no daemon crashed, and the drill went as it should';
+    my @down = numbers(keys %dead) or return "Passed: no $shown.\n";
+    my $which = @down == 1 ? "link @down is" : 'links ' . join(', ', @down) . ' are';
+    return "Passed, but $which down. Mend that before you move. No $shown.\n";
+}
+
 judge_node($_) for @ids;
 print_head();
 print_drill();
@@ -345,5 +352,5 @@ print_nodes();
 print_moments(@rows);
 print_dead_links();
 print_reboots();
-print @faults ? map { "Failed: $_\n" } uniq @faults : "Passed: no write was lost, no daemon crashed, and the drill went as it should.\n";
+print @faults ? map { "Failed: $_\n" } uniq @faults : passed();
 exit(@faults ? 1 : 0);

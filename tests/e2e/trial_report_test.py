@@ -152,6 +152,9 @@ Passed: no write was lost, no daemon crashed, and the drill went as it should.
                       "UDP port 15406.\n", report)
         self.assertRegex(report, r"Link 0: .*%\nLink 1: .*; but down for the ring\n")
         self.assertIn("No probe has reached node 2. To measure the links, admit UDP port 15407.\n", report)
+        self.assertRegex(report, r"\nPassed, but link 1 is down\. Mend that before you move\. No write was lost.*\n\Z")
+        self.journals[1] = self.journals[1].replace(" 1:3 ", " 0:2,1:3 ")
+        self.assertIn("\nPassed, but links 0, 1 are down.", self.report(0))
 
     def test_an_orderly_reboot_ends_only_that_nodes_part(self):
         self.leave(3, 65000)
