@@ -8,6 +8,7 @@
 #include "pvecm/change/running_config.h"
 #include "pvecm/remote/message.h"
 #include "totem/config/device.h"
+#include "totem/config/device_check.h"
 #include "totem/core/quoting.h"
 #include "totemctl/health/host_file.h"
 #include "totemctl/health/status_blocks.h"
@@ -65,6 +66,23 @@ std::string device_note_of(const config::Verdict& file) {
                : "";
 }
 
+// For totemd they are warnings, so that a node with such a file still starts.
+void refuse_new_device_mistakes(Context& context, const std::string& text,
+                                const std::string& file_name, ConfigReview& review) {
+    const auto mistakes_in = [&file_name](const std::string& each) {
+        const auto file = config::parse(each, file_name).draft;
+        return file ? device_mistakes(*file) : std::vector<config::DeviceMistake>{};
+    };
+    const auto installed = mistakes_in(text_or_empty(context.config.path()));
+    for (const config::DeviceMistake& mistake : mistakes_in(text)) {
+        if (!std::ranges::contains(installed, mistake.text, &config::DeviceMistake::text)) {
+            std::erase(review.warnings, config::Warning{file_name, mistake.line, mistake.text});
+            review.problems.push_back(
+                {config::Stage::kTotem, file_name, mistake.line, mistake.text});
+        }
+    }
+}
+
 }  // namespace
 
 bool ConfigReview::needs_device_restart() const {
@@ -89,6 +107,7 @@ ConfigReview review_config(Context& context, const std::string& text,
                                     "the installed file has this problem too: " + problem.text});
     }
     ConfigReview review{verdict.problems, verdict.warnings, false, {}, device_note_of(verdict)};
+    refuse_new_device_mistakes(context, text, file_name, review);
     const config::Verdict running = examine_running(context, review);
     if (!review.problems.empty() || !verdict.config || !running.config) {
         return review;
@@ -117,6 +136,7 @@ ConfigReview review_for_restart(Context& context, const std::string& text,
                                 const std::string& file_name) {
     const config::Verdict verdict = examine_successor(context, {}, text, file_name);
     ConfigReview review{verdict.problems, verdict.warnings, false, {}, device_note_of(verdict)};
+    refuse_new_device_mistakes(context, text, file_name, review);
     const config::Verdict running = examine_running(context, review);
     review.compared = verdict.config && running.config;
     if (review.compared) {

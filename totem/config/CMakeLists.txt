@@ -5,6 +5,7 @@ quorate_core(totem_config
     build_sections.cc
     build_totem.cc
     device.cc
+    device_check.cc
     dialect.cc
     dscp.cc
     encoding.cc

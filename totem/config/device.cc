@@ -1,5 +1,7 @@
 #include "totem/config/device.h"
 
+#include "totem/config/device_check.h"
+
 namespace totem::config {
 
 std::string device_net_option(const ClusterConfig& config, std::string_view option) {
@@ -8,10 +10,7 @@ std::string device_net_option(const ClusterConfig& config, std::string_view opti
 }
 
 DeviceTls device_tls(const ClusterConfig& config) {
-    std::string tls = device_net_option(config, "tls");
-    for (char& letter : tls) {
-        letter = letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
-    }
+    const std::string tls = in_small_letters(device_net_option(config, "tls"));
     if (tls == "off" || tls == "no" || tls == "0") {
         return DeviceTls::kOff;
     }

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "totem/config/device_check.h"
 #include "totem/core/votes.h"
 
 namespace totem::config {
@@ -163,6 +164,9 @@ void Checker::check_two_node() {
 }
 
 void Checker::check_device() {
+    for (DeviceMistake& mistake : device_mistakes(config_)) {
+        report_.warning(mistake.line, std::move(mistake.text));
+    }
     if (quorum_.device.model.empty()) {
         return;
     }

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/totem/config/support.h"
+#include "totem/config/device_check.h"
 #include "totem/config/load.h"
 
 namespace config_device_test {
@@ -25,6 +27,57 @@ ClusterConfig with_quorum(const std::string& lines) {
 
 std::string device(const std::string& lines, const std::string& net = "") {
     return "device {\n" + lines + "net {\nhost: 10.0.0.9\n" + net + "}\n}\n";
+}
+
+std::string mistakes_in(const std::string& net) {
+    ClusterConfig config = with_quorum("device {\nmodel: net\nnet {\n" + net + "\n}\n}\n");
+    config.nodes.back().name = "Node2";
+    std::string texts;
+    for (const auto& mistake : device_mistakes(config)) {
+        texts += mistake.text.substr(mistake.text.find("Write "));
+    }
+    return texts;
+}
+
+TEST(DeviceSection, AValueThatCostsTheVoteIsNamedWithItsRightSpelling) {
+    const std::string comment = ", and put the comment on a line of its own";
+    for (const auto& [line, right] : std::vector<std::pair<std::string, std::string>>{
+             {"tls: on # for now", "'tls: on'" + comment},
+             {"algorithm: ffsplit\t#two nodes", "'algorithm: ffsplit'" + comment},
+             {"host: NAS.example#nas", "'host: NAS.example'" + comment},
+             {"tls: false", "'tls: off'"},
+             {"tls: \"True\"", "'tls: on'"},
+             {"tls: maybe", "on, off or required"},
+             {"algorithm: LMS", "'algorithm: lms'"},
+             {"host: 192.0.2.3:5403", "'host: 192.0.2.3' and 'port: 5403'"},
+             {"host: [fd00::3]:5404", "'host: fd00::3' and 'port: 5404'"},
+             {"host: [fd00::3]", "'host: fd00::3'"},
+             {"host: 192.0.2.3/24", "a host name or an IP address"},
+             {"tie_breaker: Node2", "'tie_breaker: 2'"},
+             {"tie_breaker: node9", "lowest, highest or a node id"},
+             {"port: 65536", "a number from 1 to 65535"},
+             {"connect_timeout: 5s", "a number of milliseconds"}}) {
+        EXPECT_EQ(mistakes_in(line), "Write " + right) << line;
+    }
+}
+
+TEST(DeviceSection, WhatTheDeviceAcceptsIsNoMistake) {
+    for (const char* line :
+         {"tls: Required", "tls: 0", "host: fe80::3%eth0", "host: nas_1.example.", "port: +5403",
+          "algorithm: 2nodelms", "tie_breaker: 4294967295", "force_ip_version: 0", "other: #"}) {
+        EXPECT_EQ(mistakes_in(line), "") << line;
+    }
+}
+
+TEST(DeviceSection, AFileWithAMistakeStillLoads) {
+    const auto verdict = config_test::examine(
+        "totem {\nversion: 2\ncluster_name: lab\n}\nnodelist {\nnode {\nnodeid: 1\nring0_addr: "
+        "10.81.0.11\n}\n}\nquorum {\nprovider: corosync_votequorum\n" +
+        device("model: net\nvotes: 1\n", "tls: false\n") + "}\n");
+    EXPECT_TRUE(verdict.problems.empty());
+    EXPECT_TRUE(std::ranges::any_of(verdict.warnings, [](const auto& warning) {
+        return warning.line == 18 && warning.text.contains("'false' as quorum.device.net.tls");
+    }));
 }
 
 TEST(DeviceSection, WithoutItsModelItIsPaused) {
