@@ -20,7 +20,7 @@ quorate_shell(pvecm_commands
     change/links.cc change/report.cc change/review.cc change/running_config.cc commands/config.cc commands/link.cc
     change/node_sessions.cc change/qdevice_tools.cc commands/qdevice.cc commands/rotate_key.cc
     change/device_repair.cc change/device_section.cc change/device_store.cc commands/qdevice_setup.cc
-    change/qnetd_archive.cc change/qnetd_probe.cc
+    change/qnetd_archive.cc change/qnetd_line.cc change/qnetd_probe.cc
     backup/restore_plan.cc backup/snapshot.cc backup/undo_copy.cc membership/kept_guests.cc commands/backup.cc tree_path.cc
     commands/sleep.cc sleep/preview.cc sleep/proxmox_notes.cc sleep/sleep_change.cc
     commands/report.cc report/archive.cc report/node_report.cc report/redaction.cc

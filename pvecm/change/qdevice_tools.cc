@@ -24,16 +24,33 @@ constexpr const char* kDeviceTool = "corosync-qdevice-net-certutil";
 // The scripts are fixed; their data arrives on stdin. The result stands between two marks, because
 // the arbiter's login scripts may print something too.
 constexpr std::string_view kResultMark = "<pvecm-result>";
+constexpr int kScriptHasFailed = 3;  // a login that is refused ends with 1 or 255
 constexpr std::string_view kScriptHead = R"(set -e
 db=/etc/corosync/qnetd/nssdb
-fail() { echo "$1" >&2; exit 1; }
+fail() { echo "$1" >&2; exit 3; }
 quiet() { out=$("$@" 2>&1 </dev/null) || fail "$out"; }
 result() { printf '<pvecm-result>'; cat "$1"; printf '<pvecm-result>'; }
 command -v corosync-qnetd-certutil >/dev/null || fail "install the package corosync-qnetd there"
 )";
+// A new database belongs to root, and Debian's qnetd reads its own through the group coroqnetd.
 constexpr std::string_view kAuthorityScript = R"(
-test -e $db/qnetd-cacert.crt || quiet corosync-qnetd-certutil -i
-corosync-qnetd-tool -s >/dev/null 2>&1 || fail "corosync-qnetd is not running: start it there"
+runs() { corosync-qnetd-tool -s >/dev/null 2>&1; }
+is_for_root_alone() { [ $(stat -c %u:%g $db) = 0:0 ] && getent group coroqnetd >/dev/null; }
+new=false
+if [ ! -e $db/qnetd-cacert.crt ]; then
+    (umask 022 && mkdir -p ${db%/*})
+    quiet corosync-qnetd-certutil -i
+    new=true
+fi
+if { $new || ! runs; } && is_for_root_alone; then
+    chmod -R g-w $db
+    chgrp -R coroqnetd $db
+fi
+if $new && [ -d /run/systemd/system ] && ! runs; then
+    systemctl reset-failed corosync-qnetd 2>/dev/null || true
+    quiet systemctl start corosync-qnetd
+fi
+runs || fail "corosync-qnetd is not running: start it there"
 result $db/qnetd-cacert.crt
 )";
 constexpr std::string_view kSignScript = R"(
@@ -64,9 +81,11 @@ totem::Result<std::string, std::string> run_on_arbiter(const std::string& host,
     if (!child) {
         return Unexpected{child.error()};
     }
-    if (child->wait(std::chrono::minutes{5}) != 0) {
+    if (const auto status = child->wait(std::chrono::minutes{5}); status != 0) {
         return Unexpected{"preparing the qnetd server " + host +
-                          " over ssh failed. Without root's ssh there, add: -archive FILE"};
+                          (status == kScriptHasFailed
+                               ? " failed for the reason above"
+                               : " over ssh failed. Without root's ssh there, add: -archive FILE")};
     }
     auto output = read_text("/proc/self/fd/" + std::to_string(out.get()));
     if (!output) {

@@ -1,119 +1,121 @@
 #include "pvecm/change/qnetd_probe.h"
 
-#include <array>
-#include <cerrno>
-#include <csignal>
+#include <algorithm>
 #include <memory>
-#include <netdb.h>
 #include <openssl/pem.h>
-#include <openssl/ssl.h>
-#include <string_view>
-#include <sys/socket.h>
-#include <system_error>
+#include <vector>
 
-#include "totem/core/result.h"
-#include "totem/net/file_descriptor.h"
+#include "pvecm/change/qnetd_line.h"
 
 namespace pvecm {
 
 namespace {
 
-// A message has a type of 2 bytes, a length of 4, and options with a type and a length of 2 each.
-// All numbers are big-endian. A client names its cluster, reads the reply, and asks for TLS.
-constexpr std::string_view kQnetdPreinit{"\0\0\0\0\0\x09\0\x01\0\x05pvecm", 15};
-constexpr std::string_view kQnetdPreinitReply{"\0\x01\0\0\0", 5};  // and the length's last byte
-constexpr std::string_view kQnetdStartTls{"\0\x02\0\0\0\0", 6};
+using QnetdCertificate = std::unique_ptr<X509, decltype(&::X509_free)>;
+using OpensslBuffer = std::unique_ptr<BIO, decltype(&::BIO_free)>;
 
-totem::Result<totem::net::FileDescriptor, std::string> connect_to_qnetd(const QnetdAddress& qnetd) {
-    addrinfo hints{};
-    hints.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    if (const int error = ::getaddrinfo(qnetd.host.c_str(), qnetd.port.c_str(), &hints, &found);
-        error != 0) {
-        return totem::Unexpected{"its name does not resolve: " +
-                                 std::string{::gai_strerror(error)}};
-    }
-    const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owned(found, &::freeaddrinfo);
-    const timeval limit{5, 0};
-    int error = 0;
-    for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
-        totem::net::FileDescriptor socket(::socket(each->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-        if (socket.valid() &&
-            ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) == 0 &&
-            ::setsockopt(socket.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) == 0 &&
-            ::connect(socket.get(), each->ai_addr, each->ai_addrlen) == 0) {
-            return socket;
-        }
-        error = errno == EINPROGRESS ? ETIMEDOUT : errno;
-    }
-    return totem::Unexpected{"TCP port " + qnetd.port +
-                             " does not answer: " + std::generic_category().message(error)};
-}
-
-bool send_to_qnetd(int socket, std::string_view bytes) {
-    return ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL) == std::ssize(bytes);
-}
-
-totem::Result<totem::net::FileDescriptor, std::string> greet_qnetd(const QnetdAddress& qnetd) {
-    auto socket = connect_to_qnetd(qnetd);
-    if (!socket) {
-        return socket;
-    }
-    std::array<char, 256> reply{};
-    const auto receive = [&](std::size_t size) {
-        return ::recv(socket->get(), reply.data(), size, MSG_WAITALL) == static_cast<ssize_t>(size);
-    };
-    constexpr std::size_t kKnown = kQnetdPreinitReply.size();
-    if (send_to_qnetd(socket->get(), kQnetdPreinit) && receive(kKnown + 1) &&
-        std::string_view(reply.data(), kKnown) == kQnetdPreinitReply &&
-        receive(static_cast<unsigned char>(reply[kKnown]))) {
-        return socket;
-    }
-    return totem::Unexpected{"TCP port " + qnetd.port +
-                             " is open, but no corosync-qnetd answers there"};
-}
+constexpr const char* kNoCluster = "pvecm";
+// Error codes of qnetd.
+constexpr std::uint32_t kQnetdRequiresTls = 3;
+constexpr std::uint32_t kQnetdHasOtherTieBreaker = 15;
 
 bool is_issued_by(X509* certificate, const std::string& authority) {
-    const std::unique_ptr<BIO, decltype(&::BIO_free)> text(::BIO_new_mem_buf(authority.c_str(), -1),
-                                                           &::BIO_free);
-    const std::unique_ptr<X509, decltype(&::X509_free)> issuer(
-        ::PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr), &::X509_free);
+    const OpensslBuffer text(::BIO_new_mem_buf(authority.c_str(), -1), &::BIO_free);
+    const QnetdCertificate issuer(::PEM_read_bio_X509(text.get(), nullptr, nullptr, nullptr),
+                                  &::X509_free);
     return issuer && ::X509_verify(certificate, ::X509_get0_pubkey(issuer.get())) == 1;
+}
+
+// Asks to join with a tie breaker that no cluster has. qnetd refuses that if the cluster has any
+// client, so this never takes part in a cluster's vote. Returns the bytes of the error code.
+std::string answer_to_a_stranger(QnetdLine& line) {
+    using Option = QnetdLine::Option;
+    constexpr std::uint32_t kFfsplit = 1;
+    constexpr std::uint32_t kByNodeId = 3;
+    constexpr std::uint32_t kHeartbeatMs = 8000;
+    const std::string node = QnetdLine::number(UINT32_MAX - 1, 4);
+    auto reply = line.ask({QnetdLine::Type::kInit,
+                           {{Option::kNodeId, node},
+                            {Option::kAlgorithm, QnetdLine::number(kFfsplit, 2)},
+                            {Option::kHeartbeat, QnetdLine::number(kHeartbeatMs, 4)},
+                            {Option::kRingId, node + QnetdLine::number(1, 8)},
+                            {Option::kTieBreaker, QnetdLine::number(kByNodeId, 1) + node}}});
+    return reply ? reply->options[Option::kErrorCode] : "";
+}
+
+// In DER format. It is empty if OpenSSL fails.
+std::string signing_request(const std::string& cluster, EVP_PKEY* key) {
+    const std::unique_ptr<X509_REQ, decltype(&::X509_REQ_free)> request(::X509_REQ_new(),
+                                                                        &::X509_REQ_free);
+    const std::vector<unsigned char> name(cluster.begin(), cluster.end());
+    if (!request ||
+        ::X509_NAME_add_entry_by_txt(::X509_REQ_get_subject_name(request.get()), "CN",
+                                     MBSTRING_UTF8, name.data(), static_cast<int>(name.size()), -1,
+                                     0) != 1 ||
+        ::X509_REQ_set_pubkey(request.get(), key) != 1 ||
+        ::X509_REQ_sign(request.get(), key, ::EVP_sha256()) <= 0) {
+        return {};
+    }
+    unsigned char* bytes = nullptr;
+    const int size = ::i2d_X509_REQ(request.get(), &bytes);
+    std::string der(bytes, bytes + std::max(size, 0));
+    OPENSSL_free(bytes);
+    return der;
+}
+
+// The same over TLS, with a certificate whose key is forgotten afterwards.
+totem::Result<std::string, std::string> answer_over_tls(const QnetdAddress& qnetd,
+                                                        const std::string& cluster,
+                                                        const SignRequest& sign) {
+    const std::unique_ptr<EVP_PKEY, decltype(&::EVP_PKEY_free)> key(
+        ::EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", std::size_t{2048}), &::EVP_PKEY_free);
+    const std::string request = key ? signing_request(cluster, key.get()) : "";
+    if (request.empty()) {
+        return totem::Unexpected<std::string>{"OpenSSL cannot make a signing request"};
+    }
+    auto der = sign(request);
+    if (!der) {
+        return der;
+    }
+    const OpensslBuffer bytes(::BIO_new_mem_buf(der->data(), static_cast<int>(der->size())),
+                              &::BIO_free);
+    const QnetdCertificate certificate(::d2i_X509_bio(bytes.get(), nullptr), &::X509_free);
+    auto line = QnetdLine::open(qnetd, cluster);
+    if (const auto error = line ? line->start_tls(certificate.get(), key.get()) : line.error()) {
+        return totem::Unexpected{"cannot ask qnetd for its clusters: " + *error};
+    }
+    return answer_to_a_stranger(*line);
 }
 
 }  // namespace
 
 std::optional<std::string> check_qnetd_answers(const QnetdAddress& qnetd) {
-    const auto socket = greet_qnetd(qnetd);
-    return socket ? std::nullopt : std::optional{socket.error()};
+    const auto line = QnetdLine::open(qnetd, kNoCluster);
+    return line ? std::nullopt : std::optional{line.error()};
 }
 
 std::optional<std::string> check_qnetd(const QnetdAddress& qnetd, const std::string& authority) {
-    const auto socket = greet_qnetd(qnetd);
-    if (!socket) {
-        return socket.error();
+    auto line = QnetdLine::open(qnetd, kNoCluster);
+    if (auto error = line ? line->start_tls() : line.error()) {
+        return error;
     }
-    if (!send_to_qnetd(socket->get(), kQnetdStartTls)) {
-        return "corosync-qnetd has closed the connection";
-    }
-    const std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)> settings(
-        ::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free);
-    const std::unique_ptr<SSL, decltype(&::SSL_free)> tls(::SSL_new(settings.get()), &::SSL_free);
-    if (!tls || ::SSL_set_fd(tls.get(), socket->get()) != 1) {
-        return "OpenSSL cannot start a connection";
-    }
-    // qnetd breaks off, since this client has no certificate. It has sent its own by then.
-    const auto on_broken_pipe = std::signal(SIGPIPE, SIG_IGN);
-    ::SSL_connect(tls.get());
-    std::signal(SIGPIPE, on_broken_pipe);
-    X509* certificate = ::SSL_get0_peer_certificate(tls.get());
-    if (certificate == nullptr) {
-        return "corosync-qnetd offers no TLS. Start it without '-s off'";
-    }
-    if (!is_issued_by(certificate, authority)) {
+    if (!is_issued_by(line->peer_certificate(), authority)) {
         return kQnetdHasOtherDatabase;
     }
     return std::nullopt;
+}
+
+totem::Result<bool, std::string> qnetd_serves(const QnetdAddress& qnetd, const std::string& cluster,
+                                              const SignRequest& sign) {
+    auto line = QnetdLine::open(qnetd, cluster);
+    totem::Result<std::string, std::string> answer = line ? answer_to_a_stranger(*line) : "";
+    if (sign && *answer == QnetdLine::number(kQnetdRequiresTls, 2)) {
+        answer = answer_over_tls(qnetd, cluster, sign);
+    }
+    if (!answer) {
+        return totem::Unexpected{answer.error()};
+    }
+    return *answer == QnetdLine::number(kQnetdHasOtherTieBreaker, 2);
 }
 
 }  // namespace pvecm

@@ -1,8 +1,11 @@
-// Asks a corosync-qnetd for its TLS certificate, without taking part in any vote.
+// Asks a corosync-qnetd for its TLS certificate and its clusters, without taking part in any vote.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
+
+#include "totem/core/result.h"
 
 namespace pvecm {
 
@@ -21,5 +24,14 @@ inline constexpr const char* kQnetdHasOtherDatabase =
 // Otherwise the reason, as a clause. Takes a few seconds for each address that is silent.
 [[nodiscard]] std::optional<std::string> check_qnetd(const QnetdAddress& qnetd,
                                                      const std::string& authority);
+
+// Returns the certificate for a signing request. Both are in DER format.
+using SignRequest = std::function<totem::Result<std::string, std::string>(const std::string&)>;
+
+// Whether a node of a cluster of that name is connected there. A qnetd that does not answer has
+// none. Without `sign`, neither has one that requires TLS.
+[[nodiscard]] totem::Result<bool, std::string> qnetd_serves(const QnetdAddress& qnetd,
+                                                            const std::string& cluster,
+                                                            const SignRequest& sign = {});
 
 }  // namespace pvecm

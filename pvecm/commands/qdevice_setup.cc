@@ -43,6 +43,12 @@ struct Authority {
     std::string host;
     std::optional<QnetdArchive> archive;  // without one, the host is reached over ssh
     std::string certificate{};
+
+    // Over ssh, the host keeps a copy of the certificate under `name`.
+    [[nodiscard]] totem::Result<std::string, std::string> sign(const std::string& name,
+                                                               const std::string& request) const {
+        return archive ? archive->sign(request) : qnetd_sign(host, name, request);
+    }
 };
 
 std::string read_authority(Context& context, Authority& authority) {
@@ -53,6 +59,42 @@ std::string read_authority(Context& context, Authority& authority) {
         authority.archive ? authority.archive->authority() : qnetd_authority(authority.host);
     authority.certificate = certificate ? *certificate : "";
     return certificate ? "" : certificate.error();
+}
+
+// qnetd knows a cluster only by its name, so the nodes of two would take each other's place.
+std::string why_name_is_taken(const std::string& host, const totem::config::ClusterConfig& config,
+                              const SignRequest& sign = {}) {
+    const QnetdAddress qnetd = qnetd_at(host, config);
+    if (!config.quorum.device.model.empty()) {
+        const auto trusted = device_authority();
+        if (host == device_net_option(config, "host") ||
+            (trusted && !check_qnetd(qnetd, *trusted))) {
+            return {};  // this cluster uses it
+        }
+    }
+    const auto taken = qnetd_serves(qnetd, config.totem.cluster_name, sign);
+    if (!taken || !*taken) {
+        return taken ? "" : taken.error();
+    }
+    return "the qnetd on " + host + " already serves a cluster called '" +
+           totem::printable_text(config.totem.cluster_name) +
+           "', and cannot tell two of one name apart. Nothing was changed.\n"
+           "'corosync-qnetd-tool -l' there lists its nodes. If one was removed from this cluster, "
+           "switch it off. Otherwise use another qnetd, or give this cluster another cluster_name "
+           "with: pvecm config apply -offline FILE";
+}
+
+std::string why_qnetd_is_unfit(const Authority& authority,
+                               const totem::config::ClusterConfig& config) {
+    if (check_qnetd(qnetd_at(authority.host, config), authority.certificate) ==
+        kQnetdHasOtherDatabase) {
+        return "corosync-qnetd on " + authority.host +
+               " still runs with an earlier certificate database. Restart it there, and repeat "
+               "this command";
+    }
+    return why_name_is_taken(authority.host, config, [&authority](const std::string& request) {
+        return authority.sign("pvecm-probe", request);
+    });
 }
 
 // It begins by stopping the nodes' daemons, and deleting their certificates.
@@ -75,9 +117,7 @@ std::string make_certificates(Context& context, NodeSessions& sessions,
         inform(context, "copying exported cert request to qnetd server");
     }
     inform(context, "sign and export cluster cert");
-    const auto certificate = archive
-                                 ? archive->sign(request->text("data"))
-                                 : qnetd_sign(authority.host, cluster_name, request->text("data"));
+    const auto certificate = authority.sign(cluster_name, request->text("data"));
     if (!certificate) {
         return certificate.error();
     }
@@ -189,6 +229,7 @@ std::string install_device(Context& context, const Values& values, const Cluster
     Authority authority{values.text("address"), setup.archive};
     std::string error = change.begin().value_or("");
     error = error.empty() ? read_authority(context, authority) : error;
+    error = error.empty() ? why_qnetd_is_unfit(authority, cluster.config) : error;
     if (!error.empty()) {
         return error;
     }
@@ -210,9 +251,12 @@ std::string install_device(Context& context, const Values& values, const Cluster
 totem::Result<QnetdArchive, std::string> deliver_archive(Context& context, const Values& values,
                                                          bool replace) {
     const auto cluster = ClusterNodes::read(context);
-    const std::string refusal =
+    std::string refusal =
         cluster ? check_mounted(context).value_or(why_no_device(values, *cluster, replace))
                 : cluster.error();
+    // A new archive would lock that cluster out, and so hide it.
+    refusal =
+        refusal.empty() ? why_name_is_taken(values.text("address"), cluster->config) : refusal;
     if (!refusal.empty()) {
         return totem::Unexpected{refusal};
     }

@@ -68,6 +68,7 @@ quorate_lab_test(e2e_local_limits ${CMAKE_CURRENT_SOURCE_DIR}/local_limits_test.
 quorate_lab_test(e2e_config_files ${CMAKE_CURRENT_SOURCE_DIR}/config_files_test.py)
 quorate_lab_test(e2e_device ${CMAKE_CURRENT_SOURCE_DIR}/device_test.py)
 quorate_lab_test(e2e_qnetd_archive ${CMAKE_CURRENT_SOURCE_DIR}/qnetd_archive_test.py)
+quorate_lab_test(e2e_device_setup ${CMAKE_CURRENT_SOURCE_DIR}/device_setup_test.py)
 quorate_lab_test(e2e_cfsd ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_test.py)
 quorate_lab_test(e2e_cfsd_admin ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_admin_test.py)
 quorate_lab_test(e2e_cfsd_damage ${CMAKE_CURRENT_SOURCE_DIR}/cfsd_damage_test.py)

@@ -385,6 +385,23 @@ class Cluster(move_cluster.MoveTest):
             self.assertEqual([lab.unit(node, "corosync-qdevice", name) for name in ("UnitFileState", "ActiveState")],
                              ["enabled", "active"] if votes else ["disabled", "inactive"], "node%d" % node)
 
+    def test_the_setup_of_a_device_whose_directory_was_deleted(self):
+        lab = self.lab = self.booted(3)
+        lab.install("corosync-qnetd", [3])
+        lab.install("quorate", [1, 2])
+        lab.install("corosync-qdevice", [1, 2])
+        lab.pvecm(1, "create", "lab", "-start", "-transport", "knet", *lab.links(1))
+        lab.pvecm(2, "add", lab.address(1), *lab.links(2))
+        setup = "pvecm", "qdevice", "setup", lab.address(3)
+        lab.shell(3, "systemctl restart corosync-qnetd; rm -r /etc/corosync/qnetd; sed -i '1i umask 077' /root/.bashrc")
+        self.assertIn("still runs with an earlier certificate database", lab.attempt(1, *setup)[2])
+        lab.shell(3, "systemctl stop corosync-qnetd")
+        self.assertRegex(lab.attempt(1, *setup)[2], "not running: start it there\n.* failed for the reason above")
+        lab.shell(3, "rm -r /etc/corosync/qnetd; systemctl start corosync-qnetd || true")
+        self.assertEqual(lab.attempt(1, *setup, timeout=600)[0], 0)
+        self.assert_device([1, 2], votes=True)
+        self.assertEqual(lab.shell(3, "find /etc/corosync/qnetd/nssdb -maxdepth 0 -perm /o=rwx,g=w"), "")
+
     def test_the_device_is_paused_and_resumed_across_reboots(self):
         lab = self.lab = self.booted(4, networks=2)
         lab.install("corosync-qnetd", [4])

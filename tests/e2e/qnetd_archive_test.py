@@ -35,6 +35,22 @@ mkdir -p /run/peer /etc/corosync/qnetd; cp -a {0}/libs {0}/usr/bin/corosync-qnet
 corosync-qnetd-certutil -i -G 2>&1
 cd /etc/corosync/qnetd/nssdb; chgrp coroqnetd . cert9.db key4.db
 """.format(harness.PEER)
+# On qnetd's port, it passes a client on to the next port. As some versions of qnetd, it overlooks an empty message.
+RELAY = """
+import select, socket, struct
+server = socket.create_server(("", 5403))
+print("ready", flush=True)
+while True:
+    with server.accept()[0] as client, socket.create_connection(("10.99.0.3", 5404)) as qnetd:
+        other = {client: qnetd, qnetd: client}
+        try:
+            while data := (ready := select.select(other, [], [])[0][0]).recv(65536):
+                if data.startswith(struct.pack("!HI", 2, 0)):
+                    break
+                other[ready].sendall(data)
+        except ConnectionError:
+            pass
+"""
 
 
 class Archive(changes.ChangeTest):
@@ -137,6 +153,15 @@ class Archive(changes.ChangeTest):
         lab.run(1, "cp", ARCHIVE, "/etc/pve/priv/qnetd.tar.gz")
         lab.pvecm(1, "qdevice", "setup", "10.99.0.3")
         self.assert_votes([1, 2])
+
+    def test_a_qnetd_that_overlooks_an_empty_message(self):
+        lab = self.start_with_nas()
+        lab.shell(NAS, "TLS='req -p 5404' " + UNPACK[1])
+        wait_for("qnetd", lambda: lab.attempt(NAS, "corosync-qnetd-tool", "-s")[0] == 0, 30)
+        lab.background(NAS, sys.executable, "-c", RELAY).stdout.readline()
+        child, printed = self.begin(1, "waiting for")
+        lab.run(1, "kill", printed.split()[0])
+        self.assertIn("runs with another certificate database", printed)
 
     def test_mistakes_and_interruptions(self):
         lab = self.start_with_nas()
