@@ -35,6 +35,7 @@ void check_files(const Facts& facts, Findings& found);
 void check_host(const Facts& facts, Findings& found);
 void check_reboot(const Facts& facts, Findings& found);
 void check_join(const Facts& facts, Findings& found);
+void check_move(const Facts& facts, Findings& found);
 void check_offline_change(const Facts& facts, Findings& found);
 // What each cfsd has found by itself.
 void list_reports(const Facts& facts, Findings& found);

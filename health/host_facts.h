@@ -83,6 +83,15 @@ struct LoginFacts {
     std::vector<std::string> own_addresses{};  // of this host's name
 };
 
+// What a run of quorate-move has left on this host. No run is at work here.
+struct MoveFacts {
+    bool unfinished = false;
+    bool ha_stopped = false;  // by that run, and still
+    bool holds_ring = false;  // the host has booted in a handover, and so starts no ring daemon
+    std::string command{};    // that finishes it, if that is known
+    NodeId node = kNoNode;    // on which to run that, unless any will do
+};
+
 struct HostFacts {
     // The first five are host names up to the first dot.
     std::string name{};
@@ -111,6 +120,7 @@ struct HostFacts {
     std::string guests_backup{};      // of that join, if it keeps guests
     bool unfinished_apply = false;    // `pvecm config apply -offline` has left its journal
     std::string unfinished_rename{};  // the new name of a `pvecm rename` that has not ended
+    MoveFacts move{};
 };
 
 }  // namespace health

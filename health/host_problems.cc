@@ -187,6 +187,25 @@ void check_join(const Facts& facts, Findings& found) {
     found.insert(found.begin(), finding);
 }
 
+void check_move(const Facts& facts, Findings& found) {
+    const MoveFacts& move = facts.host.move;
+    if (!move.unfinished) {
+        return;
+    }
+    Finding finding{.cause = Cause::kUnfinishedMove, .nodes = {facts.self}};
+    if (move.holds_ring && facts.ring == Presence::kDown) {
+        finding.variant = "held";
+        // Its remedy would do nothing.
+        std::erase_if(found, [](const Finding& old) { return old.cause == Cause::kRingDown; });
+    } else if (move.ha_stopped) {
+        finding.variant = "ha";
+    }
+    if (!move.command.empty()) {
+        finding.remedy = {{move.node == kNoNode ? facts.self : move.node, move.command}};
+    }
+    found.insert(found.begin(), finding);
+}
+
 // If a whole ring runs one version, the journal is of a change that has done no harm.
 void check_offline_change(const Facts& facts, Findings& found) {
     const bool mixed = std::ranges::any_of(facts.nodes, [&facts](const NodeFacts& node) {

@@ -26,11 +26,11 @@ confirm() {
     confirmed=yes
 }
 
-# A node whose turn was interrupted may be out of the cluster, and with it the quorum. The repeat mends that.
+# A node whose turn or handover was interrupted may be out of the cluster, and with it the quorum. The repeat mends that.
 check_cluster() {
     [[ -e $conf ]] || return 0
     local node first=${nodes[0]} mending=no
-    ! any unfinished yes || mending=yes
+    ! { any unfinished yes || any held_back yes; } || mending=yes
     for node in "${nodes[@]}"; do
         if [[ $mending == yes ]]; then
             :
@@ -214,8 +214,9 @@ describe_failover() {
 
 check() {
     local which
-    which=$(having unfinished yes) && remark "$which: an earlier move is unfinished, so the node may be out of the" \
-        "cluster, and quorum was not checked. Repeat that command."
+    { which=$(having unfinished yes) || which=$(having held_back yes); } &&
+        remark "$which: an earlier move is unfinished, so the node may be out of the cluster, and quorum was not" \
+            "checked. Repeat that command."
     check_cluster
     check_package
     check_turns

@@ -8,6 +8,8 @@ conf=/etc/corosync/corosync.conf
 state=/var/lib/quorate-move
 log=/var/log/quorate-move.log
 run_lock=/run/quorate-move.lock step_lock=/run/quorate-move.step
+etc_units=/etc/systemd/system
+same_boot=/run/quorate-move.hold # exists until the first boot after a hold
 control='' # the control file of the package that is to be installed
 
 # The exit statuses of a turn. 1 is left to the shell, which ends with it after an error such as an unset variable.
@@ -27,7 +29,7 @@ node_functions+=(runs test_configuration pmxcfs_is_kept keep_pmxcfs release_pmxc
 
 # What a node gets before each call. It comes from memory, since a turn replaces or removes these files.
 definitions() {
-    declare -p LC_ALL PATH conf control state log run_lock step_lock "${!pmxcfs_@}" \
+    declare -p LC_ALL PATH conf control state log run_lock step_lock etc_units same_boot "${!pmxcfs_@}" \
         turn_done turn_undone turn_cluster_shrunk turn_out_of_service turn_unfinished
     echo 'set -uo pipefail; shopt -s extglob; umask 022; cd /'
     declare -f "${node_functions[@]}"

@@ -63,6 +63,22 @@ start_ha_everywhere() {
     ha_is_stopped=no
 }
 
+# After a failure in a handover. A node that has dropped out boots into that daemon, or without its ring daemon. So HA
+# can run on the others, if they all have that daemon and can write.
+start_ha_on_the_rest() { # start_ha_on_the_rest pmxcfs|cfsd
+    local node rest=()
+    read_facts 2>/dev/null
+    for node in "${nodes[@]}"; do
+        [[ ${fact[$node.sound]-} && ! ${fact[$node.held_back]-} ]] || continue
+        [[ ${fact[$node.files]-} == "$1" ]] || return 0
+        rest+=("$node")
+    done
+    local nodes=("${rest[@]}") failed
+    ((${#nodes[@]})) && any ha_stopped yes || return 0
+    showing_time "Waiting for writable files" everywhere on within 60 files_are_writable && everywhere step start_ha &&
+        ha_is_stopped=no
+}
+
 # After a failure.
 say_how_ha_starts() {
     [[ $command != check ]] && { any ha_runs yes || any ha_stopped yes; } || return 0

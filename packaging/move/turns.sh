@@ -104,10 +104,20 @@ show_plan() {
     fi
 }
 
-joins_cfsd() { [[ $with_cfsd == yes ]] && any proxmox yes && { any files '?(pmxcfs)' || any saved_files yes || ! any sound '* 1'; }; }
-leaves_cfsd() { any proxmox yes && any files cfsd; }
+joins_cfsd() {
+    [[ $with_cfsd == yes ]] && any proxmox yes &&
+        { any files '?(pmxcfs)' || any saved_files yes || any undecided yes || ! any sound '* 1'; }
+}
+leaves_cfsd() { any proxmox yes && { any files cfsd || any undecided yes; }; }
 
 # ---- carrying it out -------------------------------------------------------------------------------
+
+# Until the move has ended, each node's `health` reports it, and advises this command.
+note_command() { # note_command WORDS [ID_OF_THE_NODE_THAT_RUNS_IT]
+    [[ $only_this == no ]] || return 0
+    any earlier_move yes || move_is_new=yes
+    everywhere on note command "${2:-0} quorate-move $1" || die "${failed[*]} cannot write to $state"
+}
 
 prepare_node() { # prepare_node NODE
     needs_turn "$1" || return 0
@@ -124,6 +134,7 @@ standing() { # standing NODE
     [[ ${fact[$1.Quorate]-} != Yes ]] || quorum='has quorum'
     text="${text:-no complete package}${fact[$1.version]:+ ${fact[$1.version]}}, $quorum"
     text+=${fact[$1.files]:+, ${fact[$1.files]} serves /etc/pve}
+    text+=${fact[$1.held_back]:+, its ring daemon waits for a repeat of this command}
     text+=${fact[$1.standby]:+, still in the standby of Pacemaker}
     if [[ ${fact[$1.ha_stopped]-} && ! ${fact[$1.ha_runs]-} ]]; then # a boot starts it
         text+=', HA IS STOPPED'
@@ -181,6 +192,8 @@ take_turns() {
             "$turn_done") after_turn "$node" ;;
             "$turn_undone")
                 ! all_are_sound || files_are_mixed || start_ha_everywhere
+                # If nothing has moved, nothing is left to finish.
+                [[ $move_is_new == no || $number != 1 ]] || any switching yes || everywhere on forget_command
                 stop_here "$node could not take $package, and is as it was. The cluster can stay like this. See $log" \
                     "there, fix the cause, and run this again."
                 ;;
@@ -213,6 +226,9 @@ install_package() {
     [[ $only_this == yes ]] || check_cluster
     check_package
     check_turns
+    local which
+    ! which=$(having undecided yes) || joins_cfsd ||
+        problem "$which: a handover of /etc/pve was interrupted. Add --cfsd, or first run: quorate-move to-pmxcfs"
     if joins_cfsd; then
         [[ $only_this == no ]] || check_local_switch cfsd
         warn_of_absent_nodes
@@ -223,6 +239,8 @@ install_package() {
         show_plan
         confirm
         prepare_nodes
+        ((${#turns[@]} == 0)) || note_command "install $(printf %q "$(realpath "$package_file")")$(
+            [[ $with_cfsd == no ]] || echo ' --cfsd')" "${fact[${nodes[0]}.id]-}"
         take_turns
     fi
     report
@@ -251,6 +269,7 @@ go_back() {
         check_switch pmxcfs
     elif any files cfsd; then
         remark "Without Proxmox VE, nothing replaces cfsd, so /etc/pve ends. Save its files first: pvecm backup FILE"
+        check_saved_changes
     fi
     report
     if ((${#turns[@]})); then
@@ -258,6 +277,7 @@ go_back() {
         confirm
         keep_this_command
         prepare_nodes
+        note_command back
         if leaves_cfsd || { [[ $only_this == no ]] && any active_key cfsd; }; then
             switch_files pmxcfs
             needed_nodes >/dev/null || { start_ha_everywhere && gather; }

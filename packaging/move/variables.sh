@@ -27,4 +27,5 @@
     declare -A fact=() # by NODE.NAME, what `facts` has printed there
     problems=()        # they stop the command at the next `report`
     ha_is_stopped=no   # yes while this run keeps HA stopped on all nodes
+    move_is_new=no   # yes if no earlier run had left its command on the nodes
 }

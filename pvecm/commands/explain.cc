@@ -23,7 +23,7 @@ int run_explain(Context& context, const Values& values) {
     constexpr std::uint32_t kChangesShown = 10;
     const totemctl::health::Snapshot snapshot = take_snapshot(context);
     // A host without corosync.conf may have lost it, or have trouble with its own files.
-    const bool troubled = snapshot.facts.config.lost ||
+    const bool troubled = snapshot.facts.config.lost || snapshot.facts.host.move.unfinished ||
                           !snapshot.facts.host.unfinished_join.empty() ||
                           (!snapshot.facts.replicas.empty() && snapshot.health.level() != 0);
     if (!troubled && !require_cluster(context)) {

@@ -95,6 +95,14 @@ class Machine:
         os.kill(self.pid, signal.SIGKILL if power_cut else signal.SIGRTMIN + 5)
         self.boot()
 
+    def switch_off(self) -> None:
+        """A power cut that lasts until switch_on()."""
+        self.child.send_signal(signal.SIGSTOP)
+        os.kill(self.pid, signal.SIGKILL)
+
+    def switch_on(self) -> None:
+        self.child.send_signal(signal.SIGCONT)
+
     def said(self) -> str:
         with open(self.console.name) as console:
             return console.read()
@@ -115,6 +123,7 @@ class Machine:
 
     def close(self) -> None:
         self.child.terminate()
+        self.switch_on()
         self.child.wait(30)
         self.console.close()
         os.remove(self.console.name)

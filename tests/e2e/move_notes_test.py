@@ -47,6 +47,16 @@ class Notes(unittest.TestCase):
             'active_resources() { echo 3; }; leave_standby'))
         self.assertEqual(list(self.state.iterdir()), [])
 
+    def test_a_node_that_has_booted_with_its_hold_is_held_back(self):
+        script = "same_boot=$state/none; is_held_back"
+        self.shell(script, status=1)
+        shutil.copy(NOTES / "hold", self.state)
+        self.shell(script)
+
+    def test_a_conversion_that_is_due_tells_which_daemon_has_the_files(self):
+        shutil.copy(NOTES / "convert", self.state)
+        self.assertEqual(self.shell("pmxcfs_is_kept() { true; }; daemon_with_files"), "cfsd\n")
+
     def test_the_saved_files_are_listed(self):
         shutil.copy(NOTES / "saved-files", self.state)
         said = self.shell("find() { [[ $1 == %s ]] && printf 'only-here.cfg\\0'; }; rm() { echo \"rm $*\"; }\n"

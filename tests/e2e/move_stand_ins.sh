@@ -34,6 +34,10 @@ lab_act() {
 # For LAB_EVENT.
 lab_at() { [[ $call == "$1"* ]]; }
 lab_switch_off() { rm -f "/lab/$1"/units/* && : >"/lab/$1/off" && echo "    ($1 goes off)" >>/lab/transcript; }
+lab_reboot() {
+    rm -f /run/quorate-move.hold && touch "$lab_own"/units/pve-ha-{crm,lrm}
+    [[ ! -e /var/lib/quorate-move/hold ]] || rm "$lab_own/units/corosync"
+}
 lab_kill_step() { echo "    $call   <-- KILLED" >>/lab/transcript && kill -KILL 0; }
 
 # ---- time and the machine --------------------------------------------------------------------------
@@ -57,10 +61,10 @@ chattr() { :; }
 unshare() { :; }
 mountpoint() { [[ ! -e $lab_own/bare ]]; } # with that file, all in /etc/pve was written to the bare directory
 
-# A note shows with its text.
+# A note shows with its last line.
 sync() {
     case $1 in
-        /var/lib/quorate-move/*.new) lab_act sync "$1" "($(<"$1"))" ;;
+        /var/lib/quorate-move/*.new) lab_act sync "$1" "($(tail -n 1 "$1"))" ;;
         *.*) lab_act sync "$1" ;;
     esac
 }
@@ -106,7 +110,7 @@ systemctl() {
     fi
     [[ $1 == reset-failed ]] || lab_act systemctl "$@" || return
     case $1 in
-        start | restart | enable) lab_start "${*: -1}" ;;
+        start | restart) lab_start "${*: -1}" ;;
         stop) rm -f "$lab_own/units/$2" ;;
     esac
 }
@@ -155,6 +159,7 @@ cfsd() { lab_act cfsd "$@"; }
 
 pvecm() {
     [[ $1 != wait-quorum ]] || { [[ ! -e /lab/read-only ]] && corosync-quorumtool; return; }
+    [[ $1 != conflict ]] || { [[ ! -e /lab/saved ]] || cat /lab/saved; return; }
     lab_act pvecm "$@" || return
     case $1 in
         expected) rm -f /lab/read-only ;;

@@ -207,6 +207,31 @@ class Transcripts(unittest.TestCase):
                   event="! lab_at 'node2$ dpkg' || { lab_switch_off node2; lab_kill_step; }")
         self.compare()
 
+    def test_a_node_reboots_in_the_handover(self):
+        self.beside_pmxcfs(count=3, device=False)
+        self.play("node2 would still boot into pmxcfs", "quorate-move to-cfsd",
+                  event="! lab_at 'node2$ sync /var/lib/quorate-move/convert' || { lab_reboot; lab_kill_step; }")
+        self.play("An upgrade has to wait", self.lab.install_command("quorate 2"))
+        self.lab.switch_off("node3")
+        self.play("The repeat", "quorate-move to-cfsd --without node3")
+        self.compare()
+
+    def test_the_way_back_names_saved_changes_that_the_files_lack(self):
+        line = "    %-7s  /etc/pve/%s (saved: 1 bytes)\n"
+        same = line % ("same", "user.cfg") + line % ("differs", "ha/manager_status")
+        lost = "".join(line % ("missing", path)
+                       for path in [*("a b%d" % k for k in range(25)), "nodes/node2/lxc/100.conf"])
+        self.addCleanup((self.lab.shared / "saved").unlink)
+        for command, units in ("back", CFSD), ("to-pmxcfs", CFSD), ("back", ("corosync", "cfsd")):
+            self.back(count=1, units=units)
+            move_lab.write(self.lab.shared / "saved", same + lost)
+            before = self.lab.files()
+            self.assertRegex("\n".join(self.lab.run("quorate-move " + command)),
+                             "Problem: cfsd has saved .*: nodes/node2/lxc/100.conf, a b0, .* a b18 and 6 more\\. See")
+            self.assertEqual(self.lab.files(), before)
+        move_lab.write(self.lab.shared / "saved", same)
+        self.assertIn("=> exit status 0", self.lab.run("quorate-move back"))
+
     def test_a_node_that_was_off(self):
         command = self.beside_pmxcfs(count=3, device=False)
         self.lab.switch_off("node3")

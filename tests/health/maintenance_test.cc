@@ -173,6 +173,29 @@ TEST(Maintenance, AnInterruptedOfflineChangeIsNamedFirstWhileNodesMayDiffer) {
     EXPECT_EQ(problems_of(facts), "unfinished_apply 1");
 }
 
+TEST(Maintenance, AnUnfinishedMoveIsNamedWithTheCommandThatFinishesIt) {
+    Facts facts = half_done(0);
+    facts.host.move = {.unfinished = true, .command = "quorate-move back"};
+    EXPECT_EQ(problems_of(facts), "unfinished_move 1");
+    EXPECT_EQ(assess(facts).problems.front().remedy.at(0).node, facts.self);
+    facts.host.move.ha_stopped = true;
+    facts.host.move.node = NodeId{2};
+    const Finding finding = assess(facts).problems.front();
+    EXPECT_EQ(finding.variant, "ha");
+    EXPECT_EQ(finding.remedy.at(0).node, NodeId{2});
+    EXPECT_EQ(finding.remedy.at(0).command, "quorate-move back");
+}
+
+TEST(Maintenance, ARingDaemonThatAMoveHoldsBackIsNotToBeStartedByHand) {
+    Facts facts = half_done(0);
+    facts.ring = Presence::kDown;
+    facts.host.move = {.unfinished = true, .holds_ring = true};
+    const Health health = assess(facts);
+    EXPECT_EQ(health.problems.front().variant, "held");
+    EXPECT_EQ(health.level(), 2);
+    EXPECT_FALSE(std::ranges::contains(health.problems, Cause::kRingDown, &Finding::cause));
+}
+
 TEST(Maintenance, NeitherAMajorityNorANodeWithPmxcfsIsOfferedAKey) {
     EXPECT_EQ(problems_of(half_done(1, "key 1 0 1 peer=3 what=other_key\n")), "wrong_key 3");
     Facts facts = half_done(2, kOtherKeys);

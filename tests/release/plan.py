@@ -17,7 +17,7 @@ from unit import ALL_PROCESSORS, ALONE, ONE_PROCESSOR, THROUGH_CTEST, WAITS, Uni
 
 FULL = {"QUORATE_FULL": "1"}
 SUITES = ["bookworm", "trixie"]
-PACKAGE_TESTS = ["package", "move", "one_command", "pcs", "trial"]  # as in packaging/package_test
+PACKAGE_TESTS = ["package", "move", "one_command", "handover", "pcs", "trial"]  # as in packaging/package_test
 # With a filter that leaves out the cases that QUORATE_FULL does not change.
 DEEP_SEARCHES = {
     "reconfig_explorer_test": "-ConfigExplorer.TwoNodes:ConfigExplorer.TwoNodesAndASpare:"

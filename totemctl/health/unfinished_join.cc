@@ -6,6 +6,7 @@
 
 #include "totemctl/health/mount_probe.h"
 #include "totemctl/health/stored_names.h"
+#include "totemctl/health/unfinished_move.h"
 
 namespace totemctl::health {
 
@@ -42,7 +43,13 @@ bool has_unfinished_apply(const Sources& sources) {
 void read_unfinished_join(const Sources& sources, ::health::Facts& facts) {
     const bool disk_hangs = std::ranges::any_of(
         facts.host.bad_paths, [](const ::health::PathFacts& path) { return path.error.empty(); });
-    if (!sources.whole_stack || disk_hangs) {
+    if (disk_hangs) {
+        return;
+    }
+    if (is_this_host(sources)) {
+        facts.host.move = read_unfinished_move();
+    }
+    if (!sources.whole_stack) {
         return;
     }
     if (is_this_host(sources)) {

@@ -7,7 +7,7 @@
 
 namespace totemctl::health {
 
-// Fills `unfinished_join`, `guests_backup`, `unfinished_apply`, `unfinished_rename`,
+// Fills `unfinished_join`, `guests_backup`, `unfinished_apply`, `unfinished_rename`, `move`,
 // `stored_name` and `former_name` of facts.host, after the rest of `facts` is known.
 void read_unfinished_join(const Sources& sources, ::health::Facts& facts);
 

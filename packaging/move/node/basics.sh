@@ -24,5 +24,6 @@ within() { # within SECONDS COMMAND...: repeats the command until it succeeds
 
 # A note in the state directory outlasts a power cut, so that a repeated run knows what is left to do.
 note() { mkdir -p "$state" && echo "${2-}" >"$state/$1.new" && sync "$state/$1.new" && mv "$state/$1"{.new,} && sync "$state"; }
+forget() { [[ ! -e $state/$1 ]] || { rm "$state/$1" && sync "$state"; }; }
 
 option() { sed -nE "s/^\s*$1\s*(:\s*(\S+)|(\{)).*/\2\3/p" "$conf" 2>/dev/null | tail -n 1; }

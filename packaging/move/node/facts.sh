@@ -36,6 +36,8 @@ is_as_sound_as() { # is_as_sound_as NUMBERS
     [[ ! $lacks ]] || { echo "it lacks $lacks" && return 1; }
 }
 
+has_quorum() { [[ $(soundness) == 1* ]]; }
+
 ring_id() { bounded corosync-quorumtool -s | sed -n 's/^Ring ID: *//p'; }
 
 # Prints the name and the version of the package that has the ring daemon.
@@ -60,6 +62,11 @@ facts() {
     key_facts
     service_facts
     [[ ! -e $state/saved-files ]] || echo saved_files=yes
+    [[ ! -e $state/command ]] || echo earlier_move=yes
+    [[ ! -e $state/switching ]] || echo switching=yes
+    [[ ! -e $state/hold && ! -e $state/convert ]] || echo undecided=yes
+    [[ -e $state/convert ]] || echo "boots_into=$(daemon_with_files)"
+    ! is_held_back || echo held_back=yes
     if [[ -e $state/unfinished ]]; then
         echo "unfinished=yes"$'\n'"sound=$(<"$state/unfinished")"
     else

@@ -36,18 +36,19 @@ start_pmxcfs() {
     unshare --mount sh -c 'umount --lazy /etc/pve && chattr -i /etc/pve' 2>/dev/null || true
 }
 
-serve_with_pmxcfs() {
-    systemctl reset-failed cfsd 2>/dev/null # it counts as failed if its stop took too long
-    keep_pmxcfs && systemctl daemon-reload && start_pmxcfs
-}
-# This also starts the ring daemon, which a cluster of cfsd may have stopped because of pmxcfs.
-serve_with_cfsd() {
-    release_pmxcfs && systemctl daemon-reload || return
+# It also starts the ring daemon, which a cluster of cfsd may have stopped because of pmxcfs.
+start_cfsd() {
     local check=/usr/libexec/quorate/avoid-ordering-cycle # which releases up to 0.11.0 neither have nor need
     [[ ! -e $check ]] || $check || return
-    systemctl reset-failed corosync cfsd 2>/dev/null
-    systemctl --quiet enable --now cfsd
+    systemctl reset-failed corosync 2>/dev/null
+    systemctl start cfsd
 }
+
+start_daemon() { # start_daemon pmxcfs|cfsd
+    systemctl reset-failed cfsd 2>/dev/null # it counts as failed if its stop took too long
+    forget convert && systemctl daemon-reload && "start_$1"
+}
+serve_with() { boot_into "$1" && start_daemon "$1"; } # serve_with pmxcfs|cfsd
 
 # A node that joins a working cluster of cfsd gets that cluster's files, and may have written its own before.
 save_own_files() {
@@ -98,25 +99,43 @@ list_dropped_files() {
     rm "$state/saved-files"
 }
 
+convert_for_cfsd() { # convert_for_cfsd SAVES_OWN_FILES --import-pmxcfs|--ignore-pmxcfs
+    { [[ $1 == no ]] || save_own_files; } && cfsd "$2"
+}
+convert_for_pmxcfs() { cfsd --export-pmxcfs /var/lib/pve-cluster/config.db && clear_mount_point; }
+
+# Its unit has changed on purpose.
+stop_old_daemon() { systemctl stop "$1" 2>&1 | sed '/changed on disk/d'; }
+
 # Root's authorized_keys is in /etc/pve. So each of these two ends with one of the daemons running, whatever fails.
-switch_to_cfsd() { # switch_to_cfsd SAVES_OWN_FILES --import-pmxcfs|--ignore-pmxcfs
-    pmxcfs_is_kept || { systemctl start cfsd; return; }
+switch_to_cfsd() { # the arguments of convert_for_cfsd
+    [[ $(daemon_with_files) == pmxcfs ]] || { serve_with cfsd; return; }
     echo "changing to cfsd"
-    systemctl stop pve-cluster && { [[ $1 == no ]] || save_own_files; } && cfsd "$2" && serve_with_cfsd &&
+    commit_to cfsd "$@" && stop_old_daemon pve-cluster && convert_for_cfsd "$@" && start_daemon cfsd &&
         restart_proxmox && return
     systemctl --quiet stop cfsd 2>/dev/null
     rm -f "$state/saved-files"
-    serve_with_pmxcfs
+    return_to pmxcfs
     return 1
 }
 switch_to_pmxcfs() {
-    ! pmxcfs_is_kept || { start_pmxcfs; return; }
+    [[ $(daemon_with_files) == cfsd ]] || { serve_with pmxcfs; return; }
     echo "changing to pmxcfs"
-    systemctl stop cfsd && cfsd --export-pmxcfs /var/lib/pve-cluster/config.db && serve_with_pmxcfs &&
-        restart_proxmox && return
-    systemctl stop pve-cluster
-    serve_with_cfsd
+    if commit_to pmxcfs && stop_old_daemon cfsd && convert_for_pmxcfs; then
+        start_daemon pmxcfs && restart_proxmox && return
+        systemctl stop pve-cluster
+    fi
+    return_to cfsd
     return 1
+}
+
+# Prints the saved changes that /etc/pve lacks, without the files that Proxmox VE makes by itself.
+unrestored_changes() {
+    local path
+    timeout 60 pvecm conflict show | sed -nE 's,^    (missing|differs|present)  /etc/pve/(.*) \(saved: .*,\2,p' |
+        while IFS= read -r path; do
+            is_generated "$path" || echo "$path"
+        done
 }
 
 # A new cluster of cfsd waits for every node, unless the expected votes are lowered. They are raised again at once.

@@ -86,4 +86,10 @@ take_turn() { # take_turn TARGET NAME SOUNDNESS HA
     return $status
 }
 
-forget_move() { rm -rf "${state:?}"/{*.deb,usr,switching} && { rmdir "$state" 2>/dev/null || true; }; }
+# The note names the command that starts HA again.
+forget_command() { compgen -G "$state/stopped.pve-ha-*" >/dev/null || forget command; }
+
+forget_move() {
+    remove_drop_ins && rm -rf "${state:?}"/{*.deb,usr,switching} "$same_boot" && forget_command &&
+        { rmdir "$state" 2>/dev/null || true; }
+}
