@@ -68,18 +68,16 @@ std::string content_of(const Section& storage) {
 }
 
 Lines expanded_content(std::string_view list) {
-    Lines contents;
-    for (const std::string& word : split(list, " ,;")) {
-        const std::size_t before = contents.size();
-        for (const auto& [name, included_in] : kGuestContents) {
-            if (word == included_in) {
-                contents.emplace_back(name);
-            }
-        }
-        if (contents.size() == before && word != "none") {
-            contents.push_back(word);
+    Lines contents = split(list, " ,;");
+    for (const auto& [name, included_in] : kGuestContents) {
+        if (is_one_of(included_in, list)) {
+            contents.emplace_back(name);
         }
     }
+    std::erase_if(contents, [](const std::string& word) {
+        return word == "none" ||
+               std::ranges::contains(kGuestContents, word, &GuestContent::included_in);
+    });
     return contents;
 }
 
