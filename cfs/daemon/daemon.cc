@@ -363,7 +363,7 @@ void Daemon::make_group() {
     published_->set_forward([this](Wish& wish, Files::Completion& completion) {
         return group_->submit(wish, completion);
     });
-    published_->set_on_abandon([this](CallerGone gone) { group_->abandon(gone); });
+    published_->set_on_caller([this](Published::CallerNews news) { group_->tell(news); });
 }
 
 void Daemon::start_host_files() {

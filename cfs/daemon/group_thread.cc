@@ -186,9 +186,7 @@ void GroupThread::on(Instant now, Asked& item) {
     }
     const std::uint64_t ticket = next_ticket_++;
     waiting_[ticket] = std::move(item.completion);
-    Wish& wish = item.wish;
-    step(now, Submit{ticket, wish.time, std::move(wish.change), true, wish.caller, wish.process,
-                     wish.temporary});
+    step(now, input_for(ticket, item.wish));
 }
 
 void GroupThread::on(Instant now, StoreThread::Answer& item) {

@@ -74,7 +74,7 @@ class GroupThread {
     // In any thread.
     void stored(StoreThread::Answer answer);
     [[nodiscard]] bool submit(Wish& wish, Files::Completion& completion);
-    void abandon(CallerGone gone) { static_cast<void>(inbox_.push(gone)); }
+    void tell(Published::CallerNews news) { static_cast<void>(inbox_.push(news)); }
     // Ends a conflict in favour of `node`'s side; see Keep.
     void keep(NodeId node, Files::Completion completion);
     // Leaves the group and ends; false when that took longer.
@@ -94,16 +94,16 @@ class GroupThread {
         Files::Completion completion;
     };
     struct StopAsked {};
-    using Item = std::variant<Asked, CallerGone, KeepAsked, StoreThread::Answer, StopAsked,
-                              HostConfig::Written>;
+    using Item = std::variant<Asked, Published::CallerNews, KeepAsked, StoreThread::Answer,
+                              StopAsked, HostConfig::Written>;
 
     void run();
     void wait();
     void do_what_is_due(Instant now);
     void on(Instant now, Asked& item);
-    void on(Instant now, CallerGone& item) {
+    void on(Instant now, Published::CallerNews& item) {
         if (member_) {
-            step(now, item);
+            std::visit([&](auto news) { step(now, news); }, item);
         }
     }
     void on(Instant now, StoreThread::Answer& item);

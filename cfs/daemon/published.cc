@@ -110,6 +110,12 @@ void Published::submit(Wish wish, Completion completion) {
     }
 }
 
+void Published::note_lookup(std::uint32_t thread) {
+    if (migrating_ && std::ranges::contains(status().migrating, thread)) {
+        on_caller_(LookedUp{thread});
+    }
+}
+
 health::WriteReport Published::writes() const {
     const std::lock_guard lock(writes_mutex_);
     return writes_.report(clock_now());
@@ -155,6 +161,7 @@ void Published::publish(Status status) {
         writable_ = shows_quorum(status);
     }
     accepting_ = takes_writes(status) || status.obstacle == Obstacle::kDiskFull;
+    migrating_ = !status.migrating.empty();
     status_ = std::move(status);
 }
 

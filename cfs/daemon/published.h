@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <variant>
 
 #include "cfs/core/backlog/backlog.h"
 #include "cfs/core/pmxcfs/state.h"
@@ -28,6 +29,7 @@ class Published final : public Files {
   public:
     // Takes a wish to the group thread. False: there is none any more, and nothing was taken.
     using Forward = std::function<bool(Wish& wish, Completion& completion)>;
+    using CallerNews = std::variant<CallerGone, LookedUp>;
 
     // `view` is what there is before anything is published; `set_debug` may be called in any
     // thread.
@@ -35,7 +37,7 @@ class Published final : public Files {
 
     // Before the first reader.
     void set_forward(Forward forward) { forward_ = std::move(forward); }
-    void set_on_abandon(std::function<void(CallerGone)> tell) { on_abandon_ = std::move(tell); }
+    void set_on_caller(std::function<void(CallerNews)> tell) { on_caller_ = std::move(tell); }
     // `follows_quorum` holds until publish_setting().
     void set_host(bool proxmox, bool follows_quorum) {
         proxmox_ = proxmox;
@@ -52,7 +54,8 @@ class Published final : public Files {
     [[nodiscard]] ClusterInfo cluster() const override;
     [[nodiscard]] std::string node_name() const override { return node_name_; }
     void submit(Wish wish, Completion completion) override;
-    void abandon(std::uint64_t caller) override { on_abandon_({caller}); }
+    void abandon(std::uint64_t caller) override { on_caller_(CallerGone{caller}); }
+    void note_lookup(std::uint32_t thread) override;
     [[nodiscard]] AuthorId identify(std::uint32_t thread, std::uint32_t uid,
                                     std::string_view path) override {
         return authors_.identify(thread, uid, path);
@@ -109,13 +112,14 @@ class Published final : public Files {
     const std::string node_name_;
     const std::function<void(bool)> tell_debug_;
     Forward forward_;
-    std::function<void(CallerGone)> on_abandon_ = [](CallerGone /*gone*/) {};
+    std::function<void(CallerNews)> on_caller_ = [](CallerNews /*news*/) {};
     std::atomic<bool> writable_{false};
     std::atomic<Instant> lease_end_{Instant::max()};
     std::atomic<Instant> storing_since_{Instant::max()};
     std::atomic<Instant> backlog_since_{Instant::max()};
     std::atomic<std::uint64_t> backlog_changes_{0};
     std::atomic<bool> accepting_{false};
+    std::atomic<bool> migrating_{false};  // status_ has such processes
     std::atomic<bool> debug_{false};
     bool proxmox_ = false;  // Proxmox VE is installed
     std::atomic<bool> follows_quorum_{false};

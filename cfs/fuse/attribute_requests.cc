@@ -96,12 +96,15 @@ void AttributeRequests::set_in_tree(fuse_req_t request, const FoundInode& found,
         get(request, found.entry->inode);
     } else {
         const AuthorId author = context_.submitter.identify(request, changes.front());
-        submit_all(context_.submitter.pending().add(request, author), std::move(changes));
+        const auto* const cut = std::get_if<Truncate>(&changes.front());
+        const bool empties = cut != nullptr && cut->size == 0;
+        submit_all(context_.submitter.pending().add(request, author), std::move(changes),
+                   empties ? context_.saves.on_truncate(wanted.file) : 0);
     }
 }
 
-// One after the other, as far as they succeed.
-void AttributeRequests::submit_all(Ticket ticket, std::vector<Change> changes) {
+// One after the other, as far as they succeed. `save` is that of the first.
+void AttributeRequests::submit_all(Ticket ticket, std::vector<Change> changes, std::uint64_t save) {
     Change first = std::move(changes.front());
     changes.erase(changes.begin());
     const auto next = [this, rest = std::move(changes)](Ticket waiting, Inode inode) {
@@ -112,7 +115,7 @@ void AttributeRequests::submit_all(Ticket ticket, std::vector<Change> changes) {
             submit_all(waiting, rest);
         }
     };
-    context_.submitter.submit(ticket, std::move(first), {next});
+    context_.submitter.submit(ticket, std::move(first), {.succeeded = next, .save = save});
 }
 
 void AttributeRequests::resize_unlinked(fuse_req_t request, const FoundInode& found,

@@ -11,7 +11,8 @@ namespace cfs {
 // What a setattr request asks for.
 struct WantedAttributes {
     struct stat values {};
-    int which = 0;  // FUSE_SET_ATTR_*
+    int which = 0;          // FUSE_SET_ATTR_*
+    fuse_file_info file{};  // of ftruncate(2)
 
     [[nodiscard]] bool has(int flags) const noexcept { return (which & flags) != 0; }
     [[nodiscard]] bool sets_size() const noexcept { return has(FUSE_SET_ATTR_SIZE); }
@@ -30,7 +31,7 @@ class AttributeRequests {
 
   private:
     void set_in_tree(fuse_req_t request, const FoundInode& found, const WantedAttributes& wanted);
-    void submit_all(Ticket ticket, std::vector<Change> changes);
+    void submit_all(Ticket ticket, std::vector<Change> changes, std::uint64_t save = 0);
     void resize_unlinked(fuse_req_t request, const FoundInode& found, std::uint64_t size);
 
     RequestContext context_;

@@ -303,9 +303,9 @@ void DeferredRequests::write(fuse_req_t request, Inode inode, Range range,
     }
 }
 
-void DeferredRequests::sync(fuse_req_t request, Inode inode) {
-    if (is_stored(request, inode, [this, request, inode] { sync(request, inode); })) {
-        ordinary_.files.sync(request, context_.inodes.renumbered(inode));
+void DeferredRequests::sync(fuse_req_t request, Inode inode, const fuse_file_info& info) {
+    if (is_stored(request, inode, [this, request, inode, info] { sync(request, inode, info); })) {
+        ordinary_.files.sync(request, context_.inodes.renumbered(inode), info);
     }
 }
 

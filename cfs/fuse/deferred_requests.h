@@ -41,7 +41,7 @@ class DeferredRequests {
     void create(fuse_req_t request, Place place, const fuse_file_info& info);
     void open(fuse_req_t request, Inode inode, const fuse_file_info& info);
     void write(fuse_req_t request, Inode inode, Range range, const fuse_file_info& info);
-    void sync(fuse_req_t request, Inode inode);
+    void sync(fuse_req_t request, Inode inode, const fuse_file_info& info);
     void get_attributes(fuse_req_t request, Inode inode);
     void set_attributes(fuse_req_t request, Inode inode, const WantedAttributes& wanted);
     [[nodiscard]] std::vector<EntryRef> children(Inode directory) const;

@@ -18,6 +18,7 @@ bool truncates(const fuse_file_info& info) { return (info.flags & O_TRUNC) != 0;
 // Reads and writes bypass the kernel's pages, which another node's change would make stale.
 fuse_file_info opened(fuse_file_info info) {
     info.direct_io = 1;
+    info.noflush = OpenSaves::can_save(info) ? 0 : 1;  // which spares close(2) a request
     info.fh |= reads(info) ? 1U : 0U;
     return info;
 }
@@ -43,15 +44,34 @@ bool FileRequests::would_block(const fuse_file_info& info) const {
 
 // ---- opening and closing ------------------------------------------------------------------------
 
-void FileRequests::create(fuse_req_t request, Place place, const fuse_file_info& info) {
+// The save begins only with the answer, since no release follows an open that has failed.
+Submitter::Then FileRequests::emptying(const fuse_file_info& info,
+                                       std::function<void(Ticket, Inode)> answer) {
+    const auto succeeded = [this, info, answer = std::move(answer)](Ticket ticket, Inode inode) {
+        if (context_.submitter.pending().waits(ticket)) {
+            context_.saves.on_truncate(info);
+        }
+        answer(ticket, inode);
+    };
+    return {.succeeded = succeeded, .save = OpenSaves::save_of(info)};
+}
+
+void FileRequests::create(fuse_req_t request, Place place, const fuse_file_info& wanted) {
+    const fuse_file_info info = context_.saves.numbered(wanted);
     const auto answer = [this, info](Ticket ticket, Inode inode) {
         answer_create(ticket, inode, info);
     };
-    const auto created = [this, info, answer](Ticket ticket, Inode inode) {
+    // vim renames the old file to NAME~ instead of emptying it.
+    const bool saves = context_.inodes.view()->child(from_kernel(place.parent),
+                                                     std::string(place.name) + '~') != nullptr;
+    const auto created = [this, info, answer, saves](Ticket ticket, Inode inode) {
+        if (saves && context_.submitter.pending().waits(ticket)) {
+            context_.saves.on_create(info);
+        }
         const EntryRef file = context_.inodes.view()->find(inode);
         if (truncates(info) && file && file->content.size() != 0) {
             // Another node created it first, and wrote.
-            context_.submitter.submit(ticket, Truncate{inode, 0}, {answer});
+            context_.submitter.submit(ticket, Truncate{inode, 0}, emptying(info, answer));
         } else {
             answer(ticket, inode);
         }
@@ -60,8 +80,12 @@ void FileRequests::create(fuse_req_t request, Place place, const fuse_file_info&
     if (would_block(info)) {
         context_.submitter.refuse(request, change, EACCES);
     } else {
-        context_.submitter.submit(request, change, context_.after_create(request, place, {created}),
-                                  opener_of(info));
+        context_.submitter.submit(
+            request, change,
+            context_.after_create(
+                request, place,
+                {.succeeded = created, .save = saves ? OpenSaves::save_of(info) : 0}),
+            opener_of(info));
     }
 }
 
@@ -88,8 +112,9 @@ void FileRequests::reply_create(fuse_req_t request, const fuse_entry_param& entr
     }
 }
 
-void FileRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& info) {
-    const bool changes = writes(info) || truncates(info);
+void FileRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& wanted) {
+    const bool changes = writes(wanted) || truncates(wanted);
+    const fuse_file_info info = changes ? context_.saves.numbered(wanted) : wanted;
     const auto truncated = [this, info](Ticket ticket, Inode file) {
         context_.submitter.pending().answer(
             ticket, [&](fuse_req_t waiting) { reply_open(waiting, file, info); });
@@ -99,7 +124,8 @@ void FileRequests::open(fuse_req_t request, Inode inode, const fuse_file_info& i
     } else if (changes && (!context_.files.accepting() || would_block(info))) {
         context_.submitter.refuse(request, inode, EACCES);
     } else if (truncates(info)) {
-        context_.submitter.submit(request, Truncate{inode, 0}, {truncated}, opener_of(info));
+        context_.submitter.submit(request, Truncate{inode, 0}, emptying(info, truncated),
+                                  opener_of(info));
     } else {
         reply_open(request, inode, info);
     }
@@ -117,6 +143,7 @@ void FileRequests::reply_open(fuse_req_t request, Inode inode, const fuse_file_i
 }
 
 void FileRequests::release(Inode inode, const fuse_file_info& info) {
+    context_.saves.release(info);
     context_.inodes.close(inode, (info.fh & 1U) != 0);
 }
 
@@ -167,11 +194,26 @@ void FileRequests::write_through(fuse_req_t request, Inode inode, Range range,
     };
     context_.inodes.set_writing(inode, true);
     Change change = append ? Change(Append{inode, range.data}) : Change(Write{inode, {range}});
-    context_.submitter.submit(request, std::move(change), {written, ended}, opener_of(info));
+    context_.submitter.submit(request, std::move(change),
+                              {written, ended, context_.saves.on_write(info)}, opener_of(info));
 }
 
-void FileRequests::sync(fuse_req_t request, Inode inode) {
-    fuse_reply_err(request, context_.inodes.find(inode).entry ? 0 : ESTALE);
+void FileRequests::sync(fuse_req_t request, Inode inode, const fuse_file_info& info) {
+    if (!context_.inodes.find(inode).entry) {
+        fuse_reply_err(request, ESTALE);
+    } else if (const std::uint64_t save = context_.saves.on_fsync(info); save != 0) {
+        context_.submitter.await_save(request, inode, save);
+    } else {
+        fuse_reply_err(request, 0);
+    }
+}
+
+void FileRequests::flush(fuse_req_t request, Inode inode, const fuse_file_info& info) {
+    if (const std::uint64_t save = context_.saves.on_close(info); save != 0) {
+        context_.submitter.await_save(request, inode, save);
+    } else {
+        fuse_reply_err(request, 0);
+    }
 }
 
 }  // namespace cfs

@@ -14,6 +14,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cfs/core/replica/replica.h"
@@ -32,11 +33,22 @@ struct Wish {
     std::uint64_t time = 0;  // s, wall clock of this node
     Change change{};
     std::shared_ptr<const void> owner{};  // keeps what the views in `change` point at
-    std::uint64_t caller = 0;             // as in Submit, like the next two
+    std::uint64_t caller = 0;             // as in Submit, like the next three
     std::uint32_t process = 0;
     bool temporary = false;
+    std::uint64_t save = 0;
+    bool awaits_save = false;  // it is an AwaitSave, and `change` means nothing
     AuthorId author = AuthorId::kNone;
 };
+
+// For the replica. `wish` must outlive the step.
+[[nodiscard]] inline ReplicaInput input_for(std::uint64_t ticket, Wish& wish) {
+    if (wish.awaits_save) {
+        return AwaitSave{ticket, wish.save, wish.caller, wish.process};
+    }
+    return Submit{ticket,      wish.time,    std::move(wish.change), true,
+                  wish.caller, wish.process, wish.temporary,         wish.save};
+}
 
 // What became of it: cfs::Answer without the ticket.
 struct Done {
@@ -102,6 +114,9 @@ class Files {
     virtual void submit(Wish wish, Completion completion) = 0;
     // See CallerGone. The completions are still called.
     virtual void abandon(std::uint64_t caller) = 0;
+
+    // See LookedUp. It is called for each lookup.
+    virtual void note_lookup(std::uint32_t /*thread*/) {}
 
     // The author of a change of `path` by a thread that is waiting for its system call.
     [[nodiscard]] virtual AuthorId identify(std::uint32_t /*thread*/, std::uint32_t /*uid*/,

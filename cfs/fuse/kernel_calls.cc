@@ -28,6 +28,7 @@ void on_init(void* /*user*/, fuse_conn_info* connection) {
 
 void on_lookup(fuse_req_t request, fuse_ino_t parent, const char* name) {
     const Place place{KernelInode{parent}, name};
+    server_of(request).context.files.note_lookup(static_cast<std::uint32_t>(thread_of(request)));
     if (const ViewEntry* file = place.parent == kKernelRoot ? find_view(place.name) : nullptr) {
         server_of(request).virtual_files.lookup(request, *file);
     } else {
@@ -56,11 +57,12 @@ void on_getattr(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
 }
 
 void on_setattr(fuse_req_t request, fuse_ino_t inode, struct stat* wanted, int which,
-                fuse_file_info* /*info*/) {
+                fuse_file_info* info) {
     if (const ViewEntry* file = virtual_file(inode)) {
         server_of(request).virtual_files.set_attributes(request, *file, {*wanted, which});
     } else {
-        server_of(request).deferred.set_attributes(request, in_tree(inode), {*wanted, which});
+        server_of(request).deferred.set_attributes(
+            request, in_tree(inode), {*wanted, which, info != nullptr ? *info : fuse_file_info{}});
     }
 }
 
@@ -152,11 +154,19 @@ void on_write(fuse_req_t request, fuse_ino_t inode, const char* data, std::size_
     }
 }
 
-void on_fsync(fuse_req_t request, fuse_ino_t inode, int /*data_only*/, fuse_file_info* /*info*/) {
+void on_fsync(fuse_req_t request, fuse_ino_t inode, int /*data_only*/, fuse_file_info* info) {
     if (virtual_file(inode) != nullptr) {
         fuse_reply_err(request, 0);
     } else {
-        server_of(request).deferred.sync(request, in_tree(inode));
+        server_of(request).deferred.sync(request, in_tree(inode), *info);
+    }
+}
+
+void on_flush(fuse_req_t request, fuse_ino_t inode, fuse_file_info* info) {
+    if (virtual_file(inode) != nullptr) {
+        fuse_reply_err(request, 0);
+    } else {
+        server_of(request).files.flush(request, in_tree(inode), *info);
     }
 }
 
@@ -187,8 +197,8 @@ void on_statfs(fuse_req_t request, fuse_ino_t /*inode*/) {
     server_of(request).attributes.statistics(request);
 }
 
-// What is not in here the kernel does alone (locks, seeking), refuses as it should (extended
-// attributes: ENOTSUP), or asks for only once (flush).
+// What is not in here the kernel does alone (locks, seeking), or refuses as it should (extended
+// attributes: ENOTSUP).
 fuse_lowlevel_ops make_calls() {
     fuse_lowlevel_ops calls{};
     calls.init = on_init;
@@ -210,6 +220,7 @@ fuse_lowlevel_ops make_calls() {
     calls.read = on_read;
     calls.write = on_write;
     calls.fsync = on_fsync;
+    calls.flush = on_flush;
     calls.release = on_release;
     calls.opendir = on_opendir;
     calls.readdir = on_readdir;

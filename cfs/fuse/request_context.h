@@ -10,6 +10,7 @@
 #include "cfs/fuse/files.h"
 #include "cfs/fuse/inode_table.h"
 #include "cfs/fuse/low_level.h"
+#include "cfs/fuse/open_saves.h"
 #include "cfs/fuse/submitter.h"
 
 namespace cfs {
@@ -27,13 +28,13 @@ struct Place {
 // The thread that has made the system call.
 [[nodiscard]] inline pid_t thread_of(fuse_req_t request) { return fuse_req_ctx(request)->pid; }
 
-// The handle of a tree's file has its opener above the lowest bit, which says whether it reads.
+// open_saves.h has the layout of a handle.
 [[nodiscard]] inline fuse_file_info with_opener(fuse_file_info info, AuthorId opener) {
-    info.fh = static_cast<std::uint64_t>(opener) << 1U;
+    info.fh = static_cast<std::uint64_t>(opener) << (kHandleNumberBits + 1U);
     return info;
 }
 [[nodiscard]] inline AuthorId opener_of(const fuse_file_info& info) {
-    return AuthorId{info.fh >> 1U};
+    return AuthorId{info.fh >> (kHandleNumberBits + 1U)};
 }
 
 struct RequestContext {
@@ -41,6 +42,7 @@ struct RequestContext {
     InodeTable& inodes;
     Submitter& submitter;
     ClosedNames& closed_names;
+    OpenSaves& saves;
     gid_t group = 0;  // of everything
     uid_t user = 0;   // likewise
 
@@ -82,9 +84,10 @@ struct RequestContext {
         if (!closes_new(request, place)) {
             return then;
         }
-        return {[to = &submitter, then = std::move(then)](Ticket ticket, Inode inode) {
+        const auto close = [to = &submitter, then](Ticket ticket, Inode inode) {
             to->submit(ticket, SetOwnerOnly{inode, true}, then);
-        }};
+        };
+        return {.succeeded = close, .save = then.save};
     }
 };
 

@@ -24,12 +24,13 @@ struct Server {
         : inodes(daemon),
           submitter(daemon, inodes, options.on_failed),
           closed_names(daemon),
-          context{daemon, inodes, submitter, closed_names, options.group, options.user},
+          context{daemon, inodes, submitter, closed_names, saves, options.group, options.user},
           virtual_files(context, options.started) {}
 
     InodeTable inodes;
     Submitter submitter;
     ClosedNames closed_names;
+    OpenSaves saves;
     RequestContext context;
 
     VirtualFiles virtual_files;

@@ -91,6 +91,7 @@ void Submitter::submit(Ticket ticket, Change change, Then then) {
     wish.caller = static_cast<std::uint64_t>(ticket);
     wish.process = pending_.process_of(ticket);
     wish.author = pending_.author_of(ticket);
+    wish.save = then.save;
     Files::Completion completion = [this, owner = owner_, ticket, wish,
                                     then = std::move(then)](const Done& done) {
         const auto alive = owner.lock();
@@ -137,6 +138,27 @@ void Submitter::send(const Wish& wish, Files::Completion ended) {
     } else {
         completion({.refusal = Refusal::kNotWritable});
     }
+}
+
+// Also on a node that is read-only by now, since the save may be safe already.
+void Submitter::await_save(fuse_req_t request, Inode inode, std::uint64_t save) {
+    const Ticket ticket = pending_.add(request);
+    Wish wish{.caller = static_cast<std::uint64_t>(ticket),
+              .process = pending_.process_of(ticket),
+              .save = save,
+              .awaits_save = true};
+    files_.submit(std::move(wish), [this, owner = owner_, ticket, inode](const Done& done) {
+        const auto alive = owner.lock();
+        if (!alive) {
+            return;
+        }
+        // The steps have taken effect, so no error may say that nothing has happened.
+        const int error = done.refusal == Refusal::kNone ? errno_of(done) : ETIMEDOUT;
+        if (error != 0) {
+            log(inodes_.path_of(inode), error);
+        }
+        pending_.answer_error(ticket, error);
+    });
 }
 
 int Submitter::let_killed_go() {

@@ -29,6 +29,7 @@ class Submitter {
         // Answers the request through pending(). `inode` is what the change made or changed.
         std::function<void(Ticket ticket, Inode inode)> succeeded;
         std::function<void()> failed{};  // before the error is answered
+        std::uint64_t save = 0;          // as in Submit
     };
 
     Submitter(Files& files, const InodeTable& inodes, FailureLog log)
@@ -47,6 +48,8 @@ class Submitter {
     // A change whose request, if any, `ended` answers. Names and data are copied, and a failure is
     // logged.
     void send(const Wish& wish, Files::Completion ended);
+    // Answers a close or fsync of `inode` once the save is safe. See AwaitSave.
+    void await_save(fuse_req_t request, Inode inode, std::uint64_t save);
     // Fails a request for a change of `inode` that cannot be submitted, and logs that.
     void refuse(fuse_req_t request, Inode inode, int error);
     void refuse(fuse_req_t request, const Change& change, int error, const std::string& why = {});

@@ -146,6 +146,7 @@ void VirtualFiles::open(fuse_req_t request, const ViewEntry& file, fuse_file_inf
         return;
     }
     info.fh = ++last_handle_;
+    info.noflush = 1;
     info.direct_io = 1;
     std::string content = text(file.kind);
     if (!budget_.charge(info.fh, fuse_req_ctx(request)->uid, content.capacity())) {

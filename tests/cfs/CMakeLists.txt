@@ -29,7 +29,7 @@ quorate_test(cfs_replica_test
     lost_changes_test.cc two_node_test.cc imported_test.cc replica_slow_donor_test.cc lost_database_test.cc
     replica_resend_test.cc write_hold_test.cc sides_test.cc follow_quorum_test.cc vouching_test.cc
     replica_put_test.cc message_text.cc transcript.cc transcript_test.cc verdicts_test.cc election_invariants_test.cc
-    safe_writes_test.cc other_releases_test.cc
+    safe_writes_test.cc stalled_disks_test.cc other_releases_test.cc
     DEPENDS cfs_test_cluster)
 quorate_test(cfs_replica_random_test SEARCH
     replica_random_test.cc replica_schedule.cc
@@ -72,7 +72,7 @@ target_link_libraries(cfs_fake_mount PRIVATE cfs_fake_files quorate_options)
 quorate_test(cfs_fuse_mount_test
     fuse/mounted.cc fuse/mount_names_test.cc fuse/mount_content_test.cc fuse/mount_cluster_test.cc
     fuse/mount_killed_test.cc fuse/mount_point_test.cc fuse/mount_deferred_test.cc
-    fuse/mount_races_test.cc fuse/mount_closed_test.cc
+    fuse/mount_races_test.cc fuse/mount_closed_test.cc fuse/mount_saves_test.cc
     DEPENDS cfs_fake_files NEEDS lab)
 add_dependencies(cfs_fuse_mount_test cfs_fake_mount)
 set_tests_properties(cfs_fuse_mount_test PROPERTIES LABELS lab TIMEOUT 1800)

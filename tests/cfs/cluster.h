@@ -109,6 +109,14 @@ class Cluster {
     std::uint64_t make(std::uint32_t node, const std::string& name);
     std::uint64_t submit(std::uint32_t node, Change change, std::string subject = {},
                          std::uint32_t process = 0);
+    // An input that is answered. It gets the ticket, which is also its caller.
+    template <typename Request>
+    std::uint64_t request(std::uint32_t id, Request input) {
+        input.ticket = input.caller = ++tickets_;
+        asked_[tickets_] = {NodeId{id}, {}, std::nullopt};
+        step(node(id), std::move(input));
+        return tickets_;
+    }
     // Chooses the side of `kept` in a conflict. The ticket.
     std::uint64_t keep(std::uint32_t node, NodeId kept);
     void input(std::uint32_t node, ReplicaInput input);

@@ -114,14 +114,14 @@ TEST(ReplicaRefusal, ANodeWithTwoProcessesInTheGroupTakesNoPart) {
 TEST(ReplicaRefusal, AWriteIsUncertainAfterTenSecondsInAnEpochThatStandsStill) {
     RunningCluster cluster;
     cluster.run(20s);
-    cluster.node(2).disk_stuck = cluster.node(3).disk_stuck = true;
+    cluster.node(2).paused = cluster.node(3).paused = true;
     const auto ticket = cluster.make(1, "a");
     cluster.run(9990ms);
     EXPECT_FALSE(cluster.answer(ticket).has_value());
     cluster.run(20ms);
     EXPECT_EQ(cluster.refusal(ticket), Refusal::kUncertain);
     EXPECT_TRUE(cluster.replica(1).writable());
-    cluster.node(2).disk_stuck = cluster.node(3).disk_stuck = false;
+    cluster.node(2).paused = cluster.node(3).paused = false;
     cluster.run(100ms);
     EXPECT_TRUE(cluster.has(3, "a"));
 }

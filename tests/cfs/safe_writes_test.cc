@@ -1,82 +1,9 @@
 // While disks are behind, only what HA needs is acknowledged from backlogs.
 #include <gtest/gtest.h>
 
-#include "tests/cfs/site.h"
+#include "tests/cfs/stalling_site.h"
 
 namespace safe_writes_test {
-
-using namespace std::chrono_literals;
-using cfs::NodeId;
-using cfs::Refusal;
-using cfs::testing::Ids;
-
-constexpr std::uint32_t kAgent = 71;
-constexpr std::uint32_t kWorker = 4711;
-constexpr std::uint32_t kManager = 72;
-constexpr const char* kAgentLock = "priv/lock/ha_agent_one_lock";
-constexpr const char* kManagerLock = "priv/lock/ha_manager_lock";
-
-class Proxmox : public cfs::testing::Site {
-  public:
-    explicit Proxmox(const Ids& ids = {1, 2, 3}, bool device = false) : Site(ids, device) {
-        follow_quorum();
-        for (const char* path :
-             {"priv", "priv/lock", "ha", "nodes", "nodes/one", "nodes/one/qemu-server"}) {
-            EXPECT_TRUE(succeeds(mkdir(1, path)));
-        }
-        // A write may take 50 s, so that the usual limit does not hide the others.
-        for (const std::uint32_t id : ids) {
-            input(id, cfs::VotingIs{options.voting, false, false, true, 10s});
-        }
-    }
-
-    void stall(const Ids& ids) {
-        std::ranges::for_each(ids, [this](std::uint32_t id) { node(id).disk_behind = true; });
-    }
-    std::uint64_t mkdir(std::uint32_t id, const std::string& path, std::uint32_t process = 0) {
-        return change_name<cfs::MakeDirectory>(id, path, process);
-    }
-    std::uint64_t rmdir(std::uint32_t id, const std::string& path, std::uint32_t process = 0) {
-        return change_name<cfs::RemoveDirectory>(id, path, process);
-    }
-    std::uint64_t create(std::uint32_t id, const std::string& path, std::uint32_t process = 0) {
-        return change_name<cfs::Create>(id, path, process);
-    }
-    std::uint64_t renew(std::uint32_t id, const std::string& path, std::uint32_t process = 0) {
-        const cfs::EntryRef lock = replica(id).snapshot().resolve(path);
-        return submit(id, cfs::SetTime{lock->inode, lock->mtime + 1}, {}, process);
-    }
-    void ask_for_unlock(std::uint32_t id, const std::string& path, std::uint32_t process) {
-        const cfs::EntryRef lock = replica(id).snapshot().resolve(path);
-        submit(id, cfs::RequestUnlock{lock->inode, lock->version}, {}, process);
-    }
-    std::uint64_t truncate(std::uint32_t id, const std::string& path, std::uint64_t size) {
-        return submit(id, cfs::Truncate{replica(id).snapshot().resolve(path)->inode, size});
-    }
-    bool succeeds(std::uint64_t ticket) {
-        run(300ms);
-        return done(ticket);
-    }
-    // The request has no answer until shortly before that time, and has one shortly after it.
-    bool ends_after(std::uint64_t ticket, std::chrono::milliseconds time) {
-        run(time - 500ms);
-        const bool waited = !answer(ticket);
-        run(1s);
-        return waited && answer(ticket);
-    }
-
-  private:
-    template <typename Change>
-    std::uint64_t change_name(std::uint32_t id, const std::string& path, std::uint32_t process) {
-        const std::size_t slash = path.rfind('/');
-        const cfs::Inode parent =
-            slash == std::string::npos
-                ? cfs::kRootInode
-                : replica(id).snapshot().resolve(path.substr(0, slash))->inode;
-        const std::string name = path.substr(slash + 1);
-        return submit(id, Change{parent, name}, {}, process);
-    }
-};
 
 TEST(SafeWrites, AWriteWaitsForAQuorumOfDisks) {
     Proxmox site;
@@ -97,23 +24,6 @@ TEST(SafeWrites, OneSlowDiskOfThreeHoldsUpNothing) {
     EXPECT_TRUE(site.writes(1, "a") && site.writes(2, "b"));
     site.run(2s);
     EXPECT_TRUE(site.status(2).slow_disks.empty());
-}
-
-TEST(SafeWrites, APairNeedsBothDisks) {
-    Proxmox site({1, 2}, true);
-    site.stall({2});
-    const auto write = site.make(1, "guest");
-    EXPECT_FALSE(site.succeeds(write));
-    site.sync(2);
-    EXPECT_TRUE(site.succeeds(write));
-}
-
-TEST(SafeWrites, AWriteTimesOutAtTheUsualLimit) {
-    Proxmox site;
-    site.stall({2, 3});
-    const auto write = site.make(1, "guest");
-    EXPECT_TRUE(site.ends_after(write, 50s));
-    EXPECT_EQ(site.refusal(write), Refusal::kUncertain);
 }
 
 TEST(SafeWrites, ANewEpochDoesNotEndTheWait) {
@@ -199,18 +109,6 @@ TEST(SafeWrites, EarlierTriesCountTowardsTheWaitForALock) {
     EXPECT_TRUE(site.ends_after(site.mkdir(1, "priv/lock/held", kWorker), 4100ms));
 }
 
-TEST(SafeWrites, AFileThatWasEmptiedGetsItsNewContent) {
-    Proxmox site;
-    EXPECT_TRUE(site.succeeds(site.create(1, "note")));
-    EXPECT_TRUE(site.succeeds(site.truncate(1, "note", 9)));
-    site.stall({1, 2, 3});
-    const auto emptied = site.truncate(1, "note", 0);
-    EXPECT_TRUE(site.ends_after(emptied, 5s) && site.done(emptied));
-    const auto filled = site.truncate(1, "note", 3);
-    EXPECT_TRUE(site.ends_after(filled, 50s));
-    EXPECT_EQ(site.refusal(filled), Refusal::kUncertain);
-}
-
 TEST(SafeWrites, WaitingWritesGiveWayToAnOverdueService) {
     Proxmox site;
     site.mkdir(1, kAgentLock, kAgent);
@@ -226,7 +124,7 @@ TEST(SafeWrites, WaitingWritesGiveWayToAnOverdueService) {
     const auto urgent = site.create(1, "priv/urgent");
     site.run(100ms);
     for (const auto ticket : {key, guest, urgent}) {
-        EXPECT_EQ(site.refusal(ticket), Refusal::kUncertain);
+        EXPECT_TRUE(site.done(ticket));
     }
     EXPECT_FALSE(site.answer(elsewhere));
     EXPECT_TRUE(site.succeeds(site.renew(1, kAgentLock, kAgent)));

@@ -123,7 +123,8 @@ struct Parts {
     Storage storage{context, publisher, epoch};
     WriteHold hold{context, group, epoch};
     DiskWatch disks{context};
-    Callers callers{context, storage, publisher, epoch, hold, disks};
+    DiskWaits waits{context, disks};
+    Callers callers{context, storage, publisher, epoch, hold, waits};
     CatchUp catch_up{context, storage, callers};
     Service service{context};
     Exchange exchange{context, group, storage, service, epoch};

@@ -1,8 +1,10 @@
 #include "cfs/core/backlog/backlog.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
+#include "cfs/core/backlog/disk_wait.h"
 #include "totem/core/check.h"
 
 namespace cfs {
@@ -13,6 +15,16 @@ namespace {
 constexpr std::chrono::seconds kCommitInterval{1};
 constexpr std::chrono::seconds kWriteRetry{1};
 constexpr std::size_t kCompactBytesMin = std::size_t{1} << 20U;
+
+bool is_empty_file(const EntryRef& entry) { return entry && entry->content.size() == 0; }
+
+bool empties_its_file(const TreeChange& change) {
+    return change.before && !is_empty_file(change.before) && is_empty_file(change.after);
+}
+
+bool empties_a_file(const Batch& batch) {
+    return !batch.adoption && std::ranges::any_of(batch.changes, empties_its_file);
+}
 
 }  // namespace
 
@@ -32,14 +44,60 @@ void Backlog::add(Instant now, Batch batch) {
     open_ = Open{std::make_shared<const Batch>(std::move(batch)), now};
 }
 
+// A truncation begins a commit of its own, so that the earlier batches need not wait with it.
 void Backlog::keep(Instant since, const Batch& batch) {
-    if (reported_.size() <= (committing_ ? 1U : 0U) || batch.aside) {
+    const bool empties = empties_a_file(batch);
+    if (!reported_.empty()) {
+        std::erase_if(reported_.back().emptied,
+                      [since](const auto& each) { return each.second + kRefillWait <= since; });
+    }
+    if (reported_.size() <= (committing_ ? 1U : 0U) || batch.aside ||
+        (empties && reported_.back().emptied.empty())) {
+        if (!reported_.empty()) {
+            reported_.back().emptied.clear();
+        }
         reported_.push_back({end_, since});
     }
-    reported_.back().batches.add(batch);
-    reported_.back().changes += batch.adoption ? batch.changes.size() : batch.records.size();
-    reported_.back().serial = batch.serial;
+    Reported& last = reported_.back();
+    last.batches.add(batch);
+    last.changes += batch.adoption ? batch.changes.size() : batch.records.size();
+    last.serial = batch.serial;
     end_ = end_.after(batch);
+    for (const TreeChange& change : batch.changes) {
+        if (empties && empties_its_file(change)) {
+            last.emptied[change.inode] = since;
+        } else if (!is_empty_file(change.after)) {
+            last.emptied.erase(change.inode);
+        }
+    }
+    if (last.emptied.empty()) {
+        merge_last();
+    }
+}
+
+// With the commit before it, unless that has begun. Each would otherwise cost a sync.
+void Backlog::merge_last() {
+    if (reported_.size() <= (committing_ ? 2U : 1U) || reported_.back().batches.saves_changes()) {
+        return;
+    }
+    const Reported last = std::move(reported_.back());
+    reported_.pop_back();
+    reported_.back().batches.add(last.batches.batch());
+    reported_.back().changes += last.changes;
+    reported_.back().serial = last.serial;
+}
+
+// With a longer wait, the administrator has asked that nothing be answered from memory so soon.
+bool Backlog::awaits_refills() const { return wait_ && *wait_ < kRefillWait && !failing_; }
+
+// Of the next commit. An open batch that is still there could not go into the file.
+totem::Instant Backlog::held_until() const {
+    if (open_ || reported_.empty() || reported_.front().emptied.empty() || !awaits_refills()) {
+        return {};
+    }
+    const Reported& next = reported_.front();
+    return std::min<Instant>(std::ranges::max(next.emptied | std::views::values) + kRefillWait,
+                             next.since + kRefillWaitMax);
 }
 
 // The replica learns of a failure with its open batch, or with the next one.
@@ -79,6 +137,10 @@ std::optional<totem::Instant> Backlog::early_at() const {
     if (!open_ || !wait_ || failing_ || at_limit_) {
         return std::nullopt;
     }
+    if (awaits_refills() && (empties_a_file(*open_->batch) ||
+                             (!reported_.empty() && !reported_.back().emptied.empty()))) {
+        return std::max(open_->since, write_again_at_);
+    }
     const Instant oldest = reported_.empty() ? open_->since : reported_.front().since;
     return std::max(oldest + *wait_, write_again_at_);
 }
@@ -87,7 +149,8 @@ std::optional<totem::Instant> Backlog::commit_at() const {
     if (committing_ || empty()) {
         return std::nullopt;
     }
-    return !open_ && (failing_ || wait_ == totem::Duration{}) ? paced_until_ : Instant{};
+    const bool paced = !open_ && (failing_ || wait_ == totem::Duration{});
+    return std::max(paced ? paced_until_ : Instant{}, held_until());
 }
 
 std::optional<totem::Instant> Backlog::wake_at() const {
@@ -121,7 +184,8 @@ std::optional<Backlog::Action> Backlog::next(Instant now) {
     if (action) {
         check(*action);
     } else {
-        invariants_.rest(open_.has_value(), !reported_.empty(), now < paced_until_);
+        invariants_.rest(open_.has_value(), !reported_.empty(),
+                         now < std::max(paced_until_, held_until()));
     }
     return action;
 }

@@ -5,6 +5,9 @@
 // goes into a file in memory, which outlives the daemon, but not the machine. The replica is
 // told which of the two it is, and later that the disk has the batch too.
 //
+// A batch that empties a file is reported at once, and kept from the disk until the file's new
+// content has come too. Otherwise a power cut could leave the file empty.
+//
 // After each input, the host performs what next() returns until that is nothing.
 //
 // Source: docs/internals/files.md, "The backlog".
@@ -14,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -96,11 +100,16 @@ class Backlog {
         MergedBatch batches{};
         std::uint64_t changes = 0;
         std::uint64_t serial = 0;  // of the last batch
+        // The files that it leaves empty, and since when. Only the last commit has any.
+        std::map<Inode, Instant> emptied{};
     };
 
     [[nodiscard]] std::optional<Action> decide(Instant now);
     void check(const Action& action);
     void keep(Instant since, const Batch& batch);
+    void merge_last();
+    [[nodiscard]] bool awaits_refills() const;
+    [[nodiscard]] Instant held_until() const;
     [[nodiscard]] std::optional<Instant> early_at() const;
     [[nodiscard]] std::optional<Instant> commit_at() const;
     [[nodiscard]] std::optional<WriteFile> write_for_open_batch();

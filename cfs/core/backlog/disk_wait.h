@@ -9,6 +9,10 @@
 namespace cfs {
 
 inline constexpr std::chrono::milliseconds kDiskWaitDefault{50};
+// So long a backlog keeps an emptied file from the disk, until its new content comes.
+inline constexpr std::chrono::seconds kRefillWait{1};
+// The same for several files, if one of them is always empty.
+inline constexpr std::chrono::seconds kRefillWaitMax{2};
 
 // What the options files_follow_quorum and files_disk_wait ask for. Absent: no limit.
 [[nodiscard]] inline std::optional<totem::Duration> configured_disk_wait(

@@ -4,11 +4,10 @@
 #include <cstdint>
 #include <vector>
 
-#include "cfs/core/replica/disk_watch.h"
-#include "cfs/core/replica/ha_needs.h"
-#include "cfs/core/replica/lock_tries.h"
+#include "cfs/core/replica/disk_waits.h"
 #include "cfs/core/replica/pending_operations.h"
 #include "cfs/core/replica/replica_gathering.h"
+#include "cfs/core/replica/saves.h"
 #include "cfs/core/replica/storage.h"
 #include "cfs/core/replica/write_hold.h"
 
@@ -17,16 +16,17 @@ namespace cfs::replication {
 class Callers {
   public:
     Callers(Context& context, Storage& storage, const Publisher& publisher, CurrentEpoch& epoch,
-            const WriteHold& hold, const DiskWatch& disks)
+            const WriteHold& hold, DiskWaits& waits)
         : context_(&context),
           storage_(&storage),
           publisher_(&publisher),
           epoch_(&epoch),
           hold_(&hold),
-          disks_(&disks),
-          ha_(context.self()) {}
+          waits_(&waits),
+          saves_(context, waits) {}
 
     void submit(const Submit& input, Obstacle obstacle);
+    void await(const AwaitSave& input) { saves_.await(input); }
     // An operation of the replica itself. No caller waits for it, so it may be dropped.
     void submit_own(const Change& change, std::uint64_t time);
     // See CallerGone. What is on its way in this epoch may still get its result.
@@ -52,7 +52,7 @@ class Callers {
     void submit_bookkeeping();
     void send(bool all_read_put);
 
-    // Fails what has waited too long, and what cannot be sent because of the obstacle.
+    // Fails what has waited too long for the ring, and what cannot be sent because of the obstacle.
     void fail_overdue(Obstacle obstacle);
     // Fails all. What was sent is uncertain; the rest gets the obstacle's refusal.
     void fail_all(Obstacle obstacle);
@@ -63,9 +63,6 @@ class Callers {
     [[nodiscard]] std::optional<std::string_view> broken_invariant() const;
 
   private:
-    // What becomes of a durable operation.
-    enum class Due : std::uint8_t { kResult, kWait, kTimeout };
-
     [[nodiscard]] bool lets_callers_wait(Obstacle obstacle) const;
     [[nodiscard]] bool is_busy() const;
     [[nodiscard]] PendingOperation make(const Change& change, std::uint64_t time);
@@ -76,8 +73,9 @@ class Callers {
     [[nodiscard]] Instant send_time(const PendingOperation& pending, std::size_t bytes) const;
     [[nodiscard]] std::vector<PendingOperation*> due_to_send();
     [[nodiscard]] bool is_durable(const PendingOperation& pending) const;
-    [[nodiscard]] const Record* record_of(const PendingOperation& pending) const;
-    [[nodiscard]] Due due_by_disks(const PendingOperation& pending) const;
+    [[nodiscard]] std::uint64_t turn_to_sync(const PendingOperation& pending) const;
+    [[nodiscard]] bool waits_for_disks(const PendingOperation& pending) const;
+    [[nodiscard]] bool is_held_up_by_disks(const PendingOperation& pending) const;
     void answer(const PendingOperation& pending, Refusal refusal, Outcome outcome = {});
 
     Context* context_;
@@ -85,15 +83,13 @@ class Callers {
     const Publisher* publisher_;
     CurrentEpoch* epoch_;
     const WriteHold* hold_;
-    const DiskWatch* disks_;
-    HaNeeds ha_;
-    LockTries tries_;
+    DiskWaits* waits_;
+    Saves saves_;
     PendingOperations pending_;
     Gathering gathering_;
     std::uint64_t number_ = 0;          // of the last operation
     std::uint64_t last_delivered_ = 0;  // the number of an operation of this node
     Instant last_delivered_at_;
-    bool asked_ = false;  // by any caller, ever
     bool parts_discarded_ = false;
     std::uint64_t lost_version_ = 0;  // until the tree has passed it
     std::uint64_t raise_ = 0;         // the number of this epoch's RaiseVersion; 0: none

@@ -1,8 +1,7 @@
-// DiskWatch: for how long a replica quorum of disks has lacked an operation, and whose disks those
-// are.
+// DiskWatch: for how long a replica quorum of disks has lacked an operation, whose disks those are,
+// and whether disks with half of all votes are far ahead of the others.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -17,44 +16,43 @@ class DiskWatch {
     explicit DiskWatch(Context& context) : context_(&context) {}
 
     // After each step in an open epoch with quorum.
-    void follow(const Turns& turns) {
-        // One mark at a time: under steady writes the latest operation is never on the disks.
-        if (!mark_ || mark_->turn <= turns.on_disks()) {
-            mark_ = turns.on_disks() < turns.ordered()
-                        ? std::optional(Mark{turns.ordered(), context_->now()})
-                        : std::nullopt;
-        }
-        if (mark_ && !context_->before(mark_->since + kSlow + context_->round_trip())) {
-            slow_ = turns.showing_unsynced(mark_->turn);
-            named_until_ = context_->now() + kNamedFor;
-        } else if (!slow_.empty() && !context_->before(named_until_)) {
-            slow_.clear();
-        }
-    }
+    void follow(const Turns& turns);
     // After any other step, and with the end of an epoch.
-    void reset() {
-        mark_.reset();
-        slow_.clear();
-    }
+    void reset();
+    // A file was emptied. Backlogs keep that from their disks for a while, which are not slow.
+    void note_truncation() { truncated_at_ = context_->now(); }
 
     [[nodiscard]] Instant behind_since() const { return mark_ ? mark_->since : context_->now(); }
-    // As Status::slow_disks.
-    [[nodiscard]] const std::vector<NodeId>& slow() const noexcept { return slow_; }
+    // No replica quorum of disks has an operation that half of them has had for 0.5 s.
+    [[nodiscard]] bool half_is_enough() const noexcept { return half_ahead_ != 0; }
+    // As Status::slow_disks and Status::disks_left_out.
+    [[nodiscard]] const std::vector<NodeId>& slow() const noexcept { return slow_.nodes; }
+    [[nodiscard]] const std::vector<NodeId>& left_out() const noexcept { return left_out_.nodes; }
 
   private:
-    static constexpr std::chrono::milliseconds kSlow{500};
-    // A slow disk catches up now and then.
-    static constexpr std::chrono::seconds kNamedFor{10};
-
     struct Mark {
         std::uint64_t turn = 0;
         Instant since;
     };
+    struct Named {
+        std::vector<NodeId> nodes;
+        Instant until;
+    };
+
+    void follow_half(const Turns& turns);
+    // From when on a disk is to blame for a wait that began `since`.
+    [[nodiscard]] Instant blamed_from(Instant since) const;
+    // Names the disks that lack `turn`. With 0, the last names stay for a while.
+    void name(Named& named, const Turns& turns, std::uint64_t turn);
 
     Context* context_;
     std::optional<Mark> mark_;
-    std::vector<NodeId> slow_;
-    Instant named_until_{};
+    std::vector<Mark> on_half_;     // ascending: when Turns::on_half() grew beyond on_disks()
+    std::uint64_t half_ahead_ = 0;  // the last of those that is old enough; 0: none
+    Instant half_ahead_since_;
+    std::optional<Instant> truncated_at_;
+    Named slow_;
+    Named left_out_;
 };
 
 }  // namespace cfs::replication

@@ -12,6 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "cfs/core/replica/time_limit.h"
+#include "cfs/core/tree/history.h"
 #include "cfs/core/tree/operation.h"
 #include "cfs/core/tree/tree.h"
 #include "cfs/core/tree/types.h"
@@ -35,9 +37,12 @@ struct PendingOperation {
     std::vector<std::byte> stand_in;            // of a Put: sent while a member cannot read that
     std::uint32_t process = 0;                  // as in Submit
     bool temporary = false;                     // likewise
+    std::uint64_t save = 0;                     // likewise
     bool empties = false;                       // it truncates a file to nothing
     std::optional<totem::Instant> first_try{};  // of a lock that its process has tried before
     bool awaits_disks = false;  // in this epoch, it is durable only if backlogs count
+    Record record{};            // with `outcome`, unless it is forgotten; the history may be soon
+    replication::TimeLimit limit{};
 };
 
 class PendingOperations {

@@ -135,6 +135,21 @@ void Turns::on_progress(NodeId node, const Progress& progress) {
             members_, [](const auto& each) { return each.second.on_disk == each.second.durable; });
         on_disks_ = no_backlog ? durable_ : sufficient_at(&Standing::on_disk);
     }
+    update_on_half();
+}
+
+// It counts votes, and not members: two members of three have no half.
+void Turns::update_on_half() {
+    on_half_ = std::max(on_half_, on_disks_);
+    for (const auto& [member, standing] : members_) {
+        const std::uint64_t reached = std::min(standing.on_disk, durable_);
+        if (reached <= on_half_) {
+            continue;
+        }
+        std::vector<NodeId> nodes = synced();
+        std::erase_if(nodes, [&](NodeId node) { return members_.at(node).on_disk < reached; });
+        on_half_ = voting_.is_half(nodes) ? reached : on_half_;
+    }
 }
 
 std::vector<NodeId> Turns::showing_unsynced(std::uint64_t number) const {

@@ -24,7 +24,7 @@
 
 namespace cfs {
 
-// on_disks() <= durable() <= ordered() <= received(), and each of them only grows.
+// on_disks() <= on_half() <= durable() <= ordered() <= received(), and each of them only grows.
 class Turns {
   public:
     struct Turn {
@@ -72,6 +72,8 @@ class Turns {
     [[nodiscard]] std::uint64_t durable() const noexcept { return durable_; }
     // Up to here a sufficient set has it on its disks.
     [[nodiscard]] std::uint64_t on_disks() const noexcept { return on_disks_; }
+    // Up to here it is durable, and on the disks of a sufficient set or of half of all votes.
+    [[nodiscard]] std::uint64_t on_half() const noexcept { return on_half_; }
     // The members that show this turn, and whose disks lack it. Ascending.
     [[nodiscard]] std::vector<NodeId> showing_unsynced(std::uint64_t number) const;
 
@@ -115,6 +117,7 @@ class Turns {
     [[nodiscard]] std::optional<std::uint64_t> chain_at(std::uint64_t number) const;
     [[nodiscard]] std::uint64_t sufficient_at(std::uint64_t Standing::*what) const;
     [[nodiscard]] bool quorum_has(std::uint64_t Standing::*what, std::uint64_t number) const;
+    void update_on_half();
     void drop_settled_marks();
 
     Voting voting_;
@@ -127,6 +130,7 @@ class Turns {
     std::uint64_t ordered_ = 0;
     std::uint64_t durable_ = 0;
     std::uint64_t on_disks_ = 0;
+    std::uint64_t on_half_ = 0;
     std::uint64_t marked_ = 0;
     std::deque<Mark> marks_;  // ascending
 };

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cfs/core/replica/catch_up.h"
-#include "cfs/core/replica/disk_watch.h"
+#include "cfs/core/replica/disk_waits.h"
 #include "cfs/core/replica/exchange.h"
 #include "cfs/core/replica/proposer.h"
 #include "cfs/core/replica/write_hold.h"
@@ -24,6 +24,7 @@ class StatusTracker {
         const AutomaticOverride* automatic;
         const WriteHold* hold;
         const DiskWatch* disks;
+        const DiskWaits* waits;
     };
     StatusTracker(Context& context, Sources sources) : context_(&context), from_(sources) {}
 

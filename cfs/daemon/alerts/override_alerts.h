@@ -15,6 +15,12 @@ inline void alert_of(const Status& status, const Words& words, Alerts& alerts) {
     } else if (status.obstacle != Obstacle::kExchange) {
         alerts.clear(Alerts::Cause::kNoReplicaQuorum);
     }
+    if (status.disks_left_out.empty()) {
+        alerts.clear(Alerts::Cause::kDiskLeftOut);
+    } else {
+        alerts.raise(
+            {.cause = Alerts::Cause::kDiskLeftOut, .detail = names(status.disks_left_out, words)});
+    }
 }
 
 inline void alert_of(const Notice& notice, Instant now, Alerts& alerts) {

@@ -112,7 +112,10 @@ ClusterInfo FakeFiles::cluster() const {
 
 void FakeFiles::submit(Wish wish, Completion completion) {
     const std::lock_guard lock(mutex_);
-    kinds_.push_back(wish.change.index());
+    if (!wish.awaits_save) {
+        kinds_.push_back(wish.change.index());
+    }
+    saves_ += wish.awaits_save ? 'c' : wish.save != 0 ? 's' : '-';
     queue_.push_back({std::move(wish), std::move(completion), kHere});
     changed_.notify_all();
 }
@@ -214,7 +217,15 @@ std::vector<std::size_t> FakeFiles::kinds() const {
     return kinds_;
 }
 
+std::string FakeFiles::take_saves() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(saves_, {});
+}
+
 Done FakeFiles::apply(const Asked& asked) {
+    if (asked.wish.awaits_save) {
+        return {};
+    }
     const OperationId id{asked.node, Life{7}, ++last_number_[asked.node]};
     const bool stand_in = older_member && std::holds_alternative<Put>(asked.wish.change);
     const Applied applied =

@@ -75,6 +75,9 @@ class FakeFiles : public Files {
     bool before_answer(std::size_t answers, std::function<void()> action);
     // Kinds of the wishes so far, as places in Change.
     [[nodiscard]] std::vector<std::size_t> kinds() const;
+    // For each request since the last call: 's' if it is a step of a save, 'c' if it waits for one,
+    // and otherwise '-'.
+    [[nodiscard]] std::string take_saves();
 
     std::atomic<bool> defers{false};
     std::atomic<AccessRules> rules{AccessRules::kPlain};
@@ -102,6 +105,7 @@ class FakeFiles : public Files {
     Refusal refusal_ = Refusal::kNone;
     std::chrono::microseconds delay_{0};
     std::vector<std::size_t> kinds_;
+    std::string saves_;
     mutable std::size_t answers_left_ = 0;
     mutable std::function<void()> before_answer_;
     std::shared_ptr<const TreeView> view_;

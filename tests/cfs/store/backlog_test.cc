@@ -160,6 +160,109 @@ TEST_F(BacklogTest, WithoutAWaitABatchFollowsTheBacklogOntoTheDisk) {
     EXPECT_TRUE(reported() && disk_has_all());
 }
 
+struct Overwriting : BacklogTest {
+    void SetUp() override {
+        start();
+        for (const char* name : {"a", "b"}) {
+            put(name, "old");
+            sync();
+        }
+    }
+    void empty(const std::string& path) {
+        files.apply(Truncate{files.state.tree().resolve(path)->inode, 0});
+        add(files.state.take_batch());
+    }
+    // How many files a power cut would leave empty.
+    [[nodiscard]] std::ptrdiff_t empty_on_disk() const {
+        return std::ranges::count_if(store->load()->image.entries, [](const EntryRef& entry) {
+            return !entry->is_directory() && entry->content.size() == 0;
+        });
+    }
+};
+
+TEST_F(Overwriting, ATruncationIsReportedAtOnceAndSyncedWithItsWrite) {
+    empty("a");
+    EXPECT_TRUE(reported() && early);
+    pass(milliseconds(999));
+    EXPECT_FALSE(committing);
+    put("a", "new");
+    sync();
+    EXPECT_TRUE(disk_has_all());
+    EXPECT_EQ(synced, serial);
+}
+
+TEST_F(Overwriting, ATruncationAloneIsSyncedAfterASecond) {
+    empty("a");
+    EXPECT_EQ(backlog->wake_at(), now + milliseconds(1000));
+    pass(milliseconds(1000));
+    sync();
+    EXPECT_TRUE(disk_has_all());
+}
+
+TEST_F(Overwriting, EarlierBatchesDoNotWaitWithATruncation) {
+    stall();
+    put("earlier");
+    const std::uint64_t earlier = serial;
+    empty("a");
+    sync_all();
+    EXPECT_EQ(synced, earlier);
+    EXPECT_EQ(empty_on_disk(), 0);
+}
+
+TEST_F(Overwriting, SavesThatOverlapAreSyncedTogether) {
+    empty("a");
+    empty("b");
+    put("a", "new");
+    EXPECT_TRUE(reported() && !committing);
+    put("b", "new");
+    sync();
+    EXPECT_TRUE(disk_has_all());
+}
+
+TEST_F(Overwriting, SavesDuringASyncNeedOnlyOneMore) {
+    stall();
+    for (const char* name : {"a", "b", "a"}) {
+        empty(name);
+        put(name, "new");
+    }
+    sync();
+    sync();
+    EXPECT_TRUE(disk_has_all());
+}
+
+TEST_F(Overwriting, FilesThatAreEmptyInTurnHoldUpTheDiskForTwoSeconds) {
+    const totem::Instant began = now;
+    empty("a");
+    for (std::string full = "b", other = "a"; !committing; std::swap(full, other)) {
+        empty(full);
+        put(other, "new");
+        pass(milliseconds(100));
+        ASSERT_LE(now, began + milliseconds(2000));
+    }
+    EXPECT_EQ(now, began + milliseconds(2000));
+}
+
+TEST_F(Overwriting, AFullRunOrAStopHoldsNothingBack) {
+    empty("a");
+    file_has_room = false;
+    put("b", "new");
+    sync_all();
+    EXPECT_TRUE(reported() && disk_has_all());
+    file_has_room = true;
+    pass(milliseconds(1000));
+    empty("b");
+    backlog->set_wait(std::nullopt);
+    pass({});
+    sync();
+    EXPECT_TRUE(disk_has_all());
+}
+
+TEST_F(Overwriting, WithALongWaitATruncationWaitsForTheDisk) {
+    backlog->set_wait(std::chrono::hours(24));
+    empty("a");
+    EXPECT_TRUE(!report && committing);
+}
+
 TEST_F(BacklogTest, AWaitOfZeroSyncsOnceASecond) {
     backlog->set_wait(milliseconds(0));
     put("a");
