@@ -8,6 +8,7 @@
 #include "sim/checkers/config_installs.h"
 #include "sim/checkers/config_reloads.h"
 #include "sim/checkers/configurations.h"
+#include "sim/checkers/disk_errors.h"
 #include "sim/checkers/dropped_device.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/expected_votes.h"
@@ -57,6 +58,7 @@ inline void add_safety_checkers(Recorder& recorder, const Options& options) {
     recorder.add_checker<Groups>();
     recorder.add_checker<FileHistory>(recorder.files());
     recorder.add_checker<SafeWrites>(recorder.files(), options.nodes, options.files.disk_wait);
+    recorder.add_checker<DiskErrors>(recorder.files(), options.nodes);
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
     recorder.add_checker<FileSides>(recorder.files(), options.nodes, options.files.follows_quorum);
 }
@@ -121,6 +123,7 @@ inline void add_all_checkers(Recorder& recorder, const Options& options) {
     }
     recorder.add_checker<FileHistory>(recorder.files());
     recorder.add_checker<SafeWrites>(recorder.files(), options.nodes, options.files.disk_wait);
+    recorder.add_checker<DiskErrors>(recorder.files(), options.nodes);
     recorder.add_checker<FileOrder>(recorder.files(), options.nodes);
     recorder.add_checker<FileContent>(recorder.files(), options.files.older);
     recorder.add_checker<FileConflicts>(recorder.files(), options.nodes,

@@ -13,6 +13,15 @@ constexpr Duration kDocumentedDiskWait = std::chrono::milliseconds{50};
 // Between tries of a full /run.
 constexpr Duration kBacklogPace = std::chrono::seconds{1};
 constexpr Duration kWakesWithin = std::chrono::milliseconds{1};
+// With a shorter wait than this, the batches from a truncation on are reported at once.
+constexpr Duration kTruncationIsKept = std::chrono::seconds{1};
+
+bool has_truncation(const cfs::Batch& batch) {
+    return std::ranges::any_of(batch.changes, [](const cfs::TreeChange& change) {
+        return change.before && change.after && change.before->content.size() != 0 &&
+               change.after->content.size() == 0;
+    });
+}
 
 }  // namespace
 
@@ -145,7 +154,11 @@ void BacklogTiming::report(Node& node, const StoreStep& event) {
     }
     node.reported.push_back(*open);
     const Duration waited = event.where.at - node.reported.front().since;
-    if (applies("B1") && (!wait_ || waited < *wait_)) {
+    const bool awaits_refill = wait_ && *wait_ < kTruncationIsKept &&
+                               std::ranges::any_of(node.reported, [](const auto& each) {
+                                   return has_truncation(*each.batch);
+                               });
+    if (applies("B1") && !awaits_refill && (!wait_ || waited < *wait_)) {
         violate(event.where, "B1", "reports a batch that the disk lacks after " + text(waited));
     } else if (node.failing) {
         violate(event.where, "B1", "reports a batch from memory although a commit has failed");

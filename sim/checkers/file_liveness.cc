@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 
 #include "sim/checkers/lost_majority.h"
+#include "sim/trace/store_record.h"
 
 namespace sim {
 
@@ -18,10 +20,54 @@ Duration answer_max(Duration ring_timeout) {
 
 }  // namespace
 
+// Waiting for disks does not count. On a writable node, that is the time since a request was
+// applied, and before that the time in which a sync has been under way for over 100 ms.
+void FileLiveness::discount_disks(const Where& where) {
+    Replica& replica = replicas_[where.node];
+    const Instant from = std::exchange(replica.discounted_to, where.at);
+    if (!replica.writable || replica.asked.empty() || where.at <= from) {
+        return;
+    }
+    Instant slow_from = where.at;
+    for (const Replica& each : replicas_) {
+        if (each.committing) {
+            slow_from = std::min(slow_from, *each.committing + std::chrono::milliseconds{100});
+        }
+    }
+    for (auto& [ticket, request] : replica.asked) {
+        request.from += where.at - (request.applied ? from : std::max(from, slow_from));
+    }
+}
+
+void FileLiveness::on(const FileApplied& event) {
+    auto& asked = replicas_[event.where.node].asked;
+    const auto request = asked.find(ticket_of(event.record->kind, event.record->time));
+    if (request != asked.end()) {
+        discount_disks(event.where);
+        request->second.applied = true;
+    }
+}
+
+void FileLiveness::on(const StoreStep& event) {
+    if (event.kind == StoreStep::Kind::kCommitBegan) {
+        replicas_[event.where.node].committing = event.where.at;
+    } else if (event.kind == StoreStep::Kind::kCommitEnded) {
+        end_commit(event.where);
+    }
+}
+
+void FileLiveness::end_commit(const Where& where) {
+    for (std::uint32_t node = 0; node < nodes_; ++node) {
+        discount_disks({where.at, node});
+    }
+    replicas_[where.node].committing.reset();
+}
+
 void FileLiveness::check_waits(const Where& where) {
+    discount_disks(where);
     const Replica& replica = replicas_[where.node];
-    for (const auto& [ticket, asked] : replica.asked) {
-        const Duration waited = where.at - std::max(asked, replica.waits_from);
+    for (const auto& [ticket, request] : replica.asked) {
+        const Duration waited = where.at - request.from;
         if (waited > answer_max(ring_timeout_)) {
             violate(where, "S5",
                     "wish " + std::to_string(ticket) + " without an answer for " +
@@ -31,7 +77,9 @@ void FileLiveness::check_waits(const Where& where) {
 }
 
 void FileLiveness::on(const FileStatus& event) {
+    discount_disks(event.where);
     Replica& replica = replicas_[event.where.node];
+    replica.writable = event.status->obstacle == cfs::Obstacle::kNone;
     if (replica.epoch != event.status->epoch) {
         replica.epoch = event.status->epoch;
         replica.commits = 0;
@@ -39,6 +87,7 @@ void FileLiveness::on(const FileStatus& event) {
 }
 
 void FileLiveness::on(const FilesFailed& event) {
+    end_commit(event.where);
     replicas_[event.where.node] = {};
     if (event.fate != DiskFate::kKept && event.fate != DiskFate::kPowerCut) {
         promises_[event.where.node].opened = 0;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "sim/trace/checker.h"
@@ -26,8 +27,11 @@ class FileLiveness : public Checker {
 
     using Checker::on;
     void on(const FileAsked& event) override {
-        replicas_[event.where.node].asked[event.ticket] = event.where.at;
+        discount_disks(event.where);
+        replicas_[event.where.node].asked[event.ticket] = {event.where.at};
     }
+    void on(const FileApplied& event) override;
+    void on(const StoreStep& event) override;
     void on(const FileAnswered& event) override {
         check_waits(event.where);
         replicas_[event.where.node].asked.erase(event.ticket);
@@ -36,17 +40,26 @@ class FileLiveness : public Checker {
     void on(const FilesFailed& event) override;
     void on(const FileStored& event) override;
     void on(const FilesWoke& event) override {
-        replicas_[event.where.node].waits_from = event.where.at;
+        discount_disks(event.where);
+        for (auto& [ticket, request] : replicas_[event.where.node].asked) {
+            request.from = event.where.at;  // nobody has waited in vain for longer
+        }
     }
     void on(const FileStatus& event) override;
     void on(const FilesDue& event) override;
 
   private:
+    struct Request {
+        Instant from;          // moves on while it waits for disks
+        bool applied = false;  // on this node
+    };
     struct Replica {
-        std::map<std::uint64_t, Instant> asked;  // wishes without an answer
-        Instant waits_from{};                    // nobody has waited in vain for longer
-        std::uint64_t epoch = 0;                 // the open one
-        std::uint32_t commits = 0;               // while it was writable in that epoch
+        std::map<std::uint64_t, Request> asked;  // wishes without an answer
+        Instant discounted_to{};
+        bool writable = false;
+        std::optional<Instant> committing;  // since when its disk is busy
+        std::uint64_t epoch = 0;            // the open one
+        std::uint32_t commits = 0;          // while it was writable in that epoch
     };
     struct Promises {
         std::map<std::uint64_t, FileQuorum> votes;  // by epoch
@@ -55,6 +68,8 @@ class FileLiveness : public Checker {
     // They are no majority by the votes of the last epoch that they know to have opened, or of a
     // later one that they promised (internals/replication.md, "Changing votes").
     [[nodiscard]] bool lack_earlier_votes(NodeMask members, const FileQuorum& now) const;
+    void discount_disks(const Where& where);
+    void end_commit(const Where& where);
     void check_waits(const Where& where);
     void check_writable(const FilesDue& event);
 

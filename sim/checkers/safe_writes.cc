@@ -1,8 +1,10 @@
 #include "sim/checkers/safe_writes.h"
 
 #include <algorithm>
+#include <chrono>
 #include <string>
 
+#include "cfs/core/replica/ha_services.h"
 #include "cfs/core/replica/histories/lineage.h"
 #include "sim/trace/store_record.h"
 
@@ -58,18 +60,33 @@ NodeMask SafeWrites::disks_with(Ref write) const {
 
 void SafeWrites::on(const FileAsked& event) {
     const auto* const cut = event.what ? std::get_if<cfs::Truncate>(&event.what->change) : nullptr;
-    if (event.by_ha || (cut != nullptr && cut->size == 0)) {
+    if (event.by_ha || (event.what && event.what->save != 0) ||
+        (cut != nullptr && cut->size == 0)) {
         exempt_.insert(event.ticket);
     }
 }
 
 void SafeWrites::on(const FileApplied& event) {
     const std::uint64_t ticket = ticket_of(event.record->kind, event.record->time);
+    if (ledger_->fresh() && event.record->outcome.error == cfs::Errno::kOk &&
+        cfs::replication::is_service_lock(event.record->subject)) {
+        renewals_[event.record->subject] = {event.where.at, totem::raw(event.record->id.node) - 1,
+                                            0};
+    }
     if (!waived_ && ledger_->fresh() && cfs::is_change(*event.record) &&
         !exempt_.contains(ticket)) {
         ordinary_.resize(ledger_->steps() + 1);
         ordinary_[static_cast<std::size_t>(ledger_->replica(event.where.node).applied)] = true;
     }
+}
+
+// A service on that node, or the manager, is overdue and not reset yet. Clocks may be a tenth off.
+bool SafeWrites::may_hold_up_ha(const Where& where) const {
+    return std::ranges::any_of(renewals_, [&](const auto& each) {
+        const Duration age = where.at - each.second.at;
+        return (each.second.node == where.node || each.first.ends_with("manager_lock")) &&
+               age > std::chrono::seconds{22} && age < std::chrono::seconds{67};
+    });
 }
 
 void SafeWrites::on(const FileAnswered& event) {
@@ -82,7 +99,10 @@ void SafeWrites::on(const FileAnswered& event) {
         return;
     }
     const auto index = static_cast<std::size_t>(*ref);
-    const bool ordinary = index < ordinary_.size() && ordinary_[index];
+    const NodeMask disks = disks_with(*ref);
+    const bool on_quorum = ledger_->may_suffice(event.where.node, disks);
+    const bool ordinary =
+        index < ordinary_.size() && ordinary_[index] && (on_quorum || !may_hold_up_ha(event.where));
     if (!ledger_->trusted()) {
         const char* const excuse = ledger_->step(*ref).committed ? nullptr : "an override";
         applies("S3", ordinary && !disk_lost_ ? excuse : "a lost backlog");
@@ -94,16 +114,37 @@ void SafeWrites::on(const FileAnswered& event) {
     if (!ordinary) {
         return;
     }
-    if (const NodeMask disks = disks_with(*ref); !ledger_->may_suffice(event.where.node, disks)) {
+    const FileQuorum& quorum = ledger_->replica(event.where.node).promised_by;
+    if (!on_quorum && !quorum.half(disks)) {
         violate(event.where, "S18",
                 "the ordinary write at " + text(ledger_->step(*ref).place) +
                     " is acknowledged, and only on the disks of " + members_text(disks));
+    }
+    // The other half has the tie-break node, so it may go on alone.
+    if (!on_quorum && quorum.majority(quorum.listed & ~disks)) {
+        return;
     }
     const bool other_side = event.epoch > last_epoch_ && !ledger_->related(*ref, last_);
     if (ledger_->step(*ref).committed && (ledger_->follows(*ref, last_) || other_side)) {
         last_ = *ref;
         last_epoch_ = std::max(last_epoch_, event.epoch);
     }
+}
+
+// The close makes the save's write an ordinary one, and acknowledges it as that.
+void SafeWrites::on(const SaveClosed& event) {
+    const auto ref = ledger_->turn(event.write, event.where.node);
+    if (waived_ || event.answer.refusal != cfs::Refusal::kNone ||
+        event.answer.outcome.error != cfs::Errno::kOk) {
+        return;
+    }
+    if (!ref) {
+        violate(event.where, "S3", "a close succeeds, although its node has lost the save");
+        return;
+    }
+    ordinary_.resize(ledger_->steps() + 1);
+    ordinary_[static_cast<std::size_t>(*ref)] = true;
+    on(FileAnswered{event.where, event.write, {}, {}, ledger_->step(*ref).place.position.epoch});
 }
 
 void SafeWrites::on(const FilesFailed& event) {

@@ -304,7 +304,10 @@ Schedule draw_schedule(const Options& options) {
     const Profile& profile = *find_profile(options.profile);
     Draws draws(options.seed, Purpose::kSchedule);
     const std::vector<FaultKind> kinds = draw_kinds(draws, profile.kinds);
-    Schedule schedule;
+    Schedule schedule = draw_lone_stall(options);
+    if (!schedule.empty()) {
+        return schedule;
+    }
     if (kinds.empty()) {
         draw_single_faults(options, schedule);
         draw_slow_line(options, schedule);

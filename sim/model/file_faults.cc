@@ -348,6 +348,22 @@ void draw_files(Options& options) {
         draws.chance(500) && options.nodes >= 3 && !options.wait_for_all;
 }
 
+bool is_long_stall_run(const Options& options) {
+    return options.profile == "stall-files" && options.heal_at > std::chrono::seconds{65};
+}
+
+Schedule draw_lone_stall(const Options& options) {
+    Draws draws(options.seed, Purpose::kFiles, 64);
+    if (!is_long_stall_run(options) || !draws.chance(500)) {
+        return {};
+    }
+    const NodeMask sound = draws.chance(500) ? mask_of(draws.below(options.nodes)) : 0;
+    // It ends before the faults' phase does, since the nodes may be cut off then.
+    const std::chrono::seconds begins{3};
+    const Duration lasts = options.heal_at - 2 * begins;
+    return {{begins, lasts, fault::SlowDisk{all_nodes(options.nodes) & ~sound, 2 * lasts}}};
+}
+
 void draw_file_faults(const Options& options, Schedule& schedule) {
     Draws draws(options.seed, Purpose::kFiles, 1);
     const auto chaos_ms = static_cast<std::uint32_t>(options.heal_at / milliseconds{1});

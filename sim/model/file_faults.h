@@ -11,5 +11,9 @@ namespace sim {
 [[nodiscard]] Duration file_settling(std::uint32_t nodes);
 void draw_files(Options& options);
 void draw_file_faults(const Options& options, Schedule& schedule);
+// A run in which a stall can outlast every time limit. Its programs also save files in place.
+[[nodiscard]] bool is_long_stall_run(const Options& options);
+// For half of those runs, such a stall as the only fault, so that the ring stays whole. Else empty.
+[[nodiscard]] Schedule draw_lone_stall(const Options& options);
 
 }  // namespace sim

@@ -9,6 +9,7 @@
 #include "cfs/core/config/config_file.h"
 #include "cfs/core/replica/quorum_check.h"
 #include "cfs/core/replica/replica_changes.h"
+#include "sim/model/file_faults.h"
 #include "sim/model/profile.h"
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
@@ -76,6 +77,9 @@ void CfsProgram::start(const GroupWhere& at) {
     if (options_->files.follows_quorum && options_->files.callers != 0 &&
         !is_healthy_cluster(options_->profile)) {
         proxmox_.start(at.where.at);
+    }
+    if (is_long_stall_run(*options_)) {
+        saver_.start(at.where.at);
     }
     readers_tree_ = member_->replica().shared_snapshot();
     load(at);
@@ -382,7 +386,8 @@ void CfsProgram::let_callers_act(const Where& where) {
         inputs_.emplace_back(cfs::Submit{.ticket = act.ticket,
                                          .time = act.ticket,
                                          .change = act.wish->change,
-                                         .process = process});
+                                         .process = process,
+                                         .save = act.wish->save});
     };
     if (const auto kept = chooser_.choose(where.at, member_->replica().status())) {
         recorder_->publish(FileSideChosen{where, totem::raw(*kept) - 1,
@@ -397,10 +402,13 @@ void CfsProgram::let_callers_act(const Where& where) {
     while (const auto write = writer_.act(where.at, *readers_tree_, shown_, defers)) {
         ask(*write);
     }
-    if (const auto act = callers_.stopped()
-                             ? std::nullopt
-                             : proxmox_.act(where.at, *readers_tree_, shown_, defers)) {
-        ask(*act);
+    if (!callers_.stopped()) {
+        for (const auto& act : {proxmox_.act(where.at, *readers_tree_, shown_, defers),
+                                saver_.act(where.at, *readers_tree_, shown_)}) {
+            if (act) {
+                ask(*act);
+            }
+        }
     }
     std::uint32_t process = 0;
     for (HaService* service : ha_.services()) {
@@ -425,12 +433,19 @@ void CfsProgram::answer(const Where& where, const cfs::Answer& answer) {
     if (answer.ticket == SideChooser::kTicket) {
         return;
     }
+    if (const auto closed = saver_.closed(where, answer)) {
+        recorder_->tell_checkers(*closed);
+        return;
+    }
     recorder_->publish(
         FileAnswered{where, answer.ticket, answer.refusal, answer.outcome, answer.epoch});
     writer_.answered(where.at, answer);
     ha_.answered(where.at, answer.ticket, answer.refusal == cfs::Refusal::kNone,
                  falls_back(answer));
     churner_.answered(answer);
+    if (const auto close = saver_.answered(where.at, answer)) {
+        inputs_.emplace_back(*close);
+    }
     proxmox_.answered(where.at, answer);
     if (config_ != nullptr) {
         config_->answered(where.at, answer);
@@ -467,9 +482,10 @@ std::optional<Instant> CfsProgram::deadline() const {
     }
     std::optional<Instant> due = callers_.due();
     const auto wake = wake_at_ ? std::optional(clock_.world(*wake_at_)) : std::nullopt;
-    for (const auto& other : {wake, store_.wake_at(), chooser_.due(), writer_.due(), churner_.due(),
-                              ha_.due(), callers_.stopped() ? std::nullopt : proxmox_.due(),
-                              config_ ? config_->due() : std::nullopt}) {
+    for (const auto& other :
+         {wake, store_.wake_at(), chooser_.due(), writer_.due(), churner_.due(), ha_.due(),
+          callers_.stopped() ? std::nullopt : totem::earlier(proxmox_.due(), saver_.due()),
+          config_ ? config_->due() : std::nullopt}) {
         due = other && (!due || *other < *due) ? other : due;
     }
     if (!inputs_.empty()) {

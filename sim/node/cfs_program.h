@@ -27,6 +27,7 @@
 #include "sim/workload/ha_agent.h"
 #include "sim/workload/program.h"
 #include "sim/workload/proxmox_writer.h"
+#include "sim/workload/saver.h"
 #include "sim/workload/side_chooser.h"
 #include "sim/workload/steady_writer.h"
 
@@ -112,6 +113,7 @@ class CfsProgram final : public Program {
     SteadyWriter writer_;
     Churner churner_;
     ProxmoxWriter proxmox_;
+    Saver saver_{node_};
     HaAgent ha_;
     SideChooser chooser_;
     std::unique_ptr<TreeConfig> config_;

@@ -122,6 +122,7 @@ class Checker {
     virtual void on(const FileAdopted& event) { ignore(&event); }
     virtual void on(const FileStored& event) { ignore(&event); }
     virtual void on(const FileStoreFailed& event) { ignore(&event); }
+    virtual void on(const SaveClosed& event) { ignore(&event); }
     virtual void on(const StoreStep& event) { ignore(&event); }
     virtual void on(const FileStatus& event) { ignore(&event); }
     virtual void on(const FileNotice& event) { ignore(&event); }

@@ -43,6 +43,7 @@ struct FileWish {
     // Of the changes of a replace, which is timed as one write.
     std::optional<totem::Instant> began;  // its first change was asked for
     bool continued = false;               // if this one succeeds, another follows
+    std::uint64_t save = 0;               // as in cfs::Submit
 };
 using WishRef = std::shared_ptr<const FileWish>;
 
@@ -72,6 +73,13 @@ struct FileAnswered {
     cfs::Refusal refusal{};
     cfs::Outcome outcome;
     std::uint64_t epoch = 0;  // that the replica took to be the open one
+};
+// The result of a close. `write` is the ticket of the save's write.
+struct SaveClosed {
+    Where where;
+    std::uint64_t write = 0;
+    Instant asked;
+    cfs::Answer answer;
 };
 // Kinds of operations that replicas want themselves, as records have them.
 inline constexpr std::uint8_t kUnlock = 10;

@@ -116,6 +116,28 @@ TEST(FileLiveness, EveryWishIsAnsweredInTime) {
     EXPECT_EQ(answered(42s, epoch_opens), "S5");
 }
 
+TEST(FileLiveness, WaitingForDisksHasNoLimitAndEndsInNoError) {
+    const auto answered = [](bool applied, cfs::Refusal refusal) {
+        FileTale h;
+        h.form_files();
+        cfs::Status writable;
+        writable.obstacle = cfs::Obstacle::kNone;
+        writable.epoch = 1;
+        h.publish(FileStatus{FileTale::at(0), &writable});
+        const std::uint64_t ticket = kTickets + 99;
+        h.publish(FileAsked{later(0, 1s), ticket, nullptr});
+        for (std::uint32_t node = 0; applied && node < 3; ++node) {
+            h.apply(node, ticket);
+            h.store(node);
+        }
+        h.publish(FileAnswered{later(0, 600s), ticket, refusal, {}, 1});
+        return h.property();
+    };
+    EXPECT_EQ(answered(true, cfs::Refusal::kNone), "");
+    EXPECT_EQ(answered(true, cfs::Refusal::kUncertain), "S28");
+    EXPECT_EQ(answered(false, cfs::Refusal::kUncertain), "S5");
+}
+
 // Nobody has to answer for it to be noticed; whoever is gone waits no more.
 TEST(FileLiveness, AForgottenWishIsNoticed) {
     for (const bool crashed : {false, true}) {

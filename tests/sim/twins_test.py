@@ -221,6 +221,14 @@ class Comparison(GapTest):
                     self.assertLess(nodes[1]["without_quorum_s"], 3)
                     self.assertLess(max(slow), 45)
 
+    def test_a_slow_disk_fails_no_write(self):
+        for story in SLOW_DISKS:
+            text = story.read_text()
+            if "pmxcfs = true" not in text:
+                with self.subTest(story.name):
+                    self.write("slow.toml", text)
+                    self.assertEqual(self.json("run slow.toml")["runs"][0]["service"]["failed_writes"], 0)
+
     def test_slow_disks_on_all_nodes_cause_no_series_of_overrides(self):
         self.play(fault("slow-disk", 'nodes = "all"', 'sync = "3.5s"'))
         for run in self.json("run story.toml --compare --seeds 10")["runs"]:
