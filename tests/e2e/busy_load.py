@@ -79,6 +79,24 @@ def creator(index):
     repeat("created", create, 0.02)
 
 
+def saver(index):
+    """Overwrites one file in place, and prints each number whose close has returned, or whose fsync for the second."""
+    name = "saved-%s-%d" % (HOST, index)
+
+    def save(number):
+        file = os.open(ROUND + "/" + name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
+        done = "%s:%s:%d" % (os.path.basename(ROUND), name, number)
+        try:
+            os.write(file, b"%d" % number)
+            if index == 1:
+                os.fsync(file)
+                step("saved", lambda: done)
+        finally:
+            os.close(file)
+        return done
+    repeat("saved", save, 0.02)
+
+
 def adder(_):
     """Prints each sum that is acknowledged."""
     def add():

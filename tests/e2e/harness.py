@@ -24,6 +24,7 @@ BUILD = os.path.abspath(os.environ.get("QUORATE_BUILD", os.path.join(SOURCE, "bu
 LAB = os.path.join(SOURCE, "tests", "support", "lab")
 BUILD_RELEASED = os.path.join(SOURCE, "tests", "support", "build-released")
 LAST_RELEASE = "7c5cba9"  # 0.12.0
+RELEASE_0_13 = "427ce71"
 PEER = os.path.join(BUILD, "peer")
 BIN = os.path.join(BUILD, "bin")
 PVECM = os.path.join(BIN, "pvecm")

@@ -27,14 +27,6 @@ STATUS = "nodes/node1/lrm_status"
 class BusyTest(slow_disk_lab.SlowDiskTest):
     forgets = True
 
-    def cut_power(self, *nodes):
-        killers = [self.lab.popen(node, "pkill", "-KILL", "-x", "cfsd|totemd|python3") for node in nodes]
-        for killer in killers:
-            killer.wait(30)
-        super().cut_power(*nodes)
-        for node in nodes:
-            self.shell(node, "rm -rf /run/totemd.*")
-
     def start_load(self, node, *roles, number=""):
         self.lab.lab("start", str(node), "load%d" % node, "env", "ROUND=%s" % number, "python3", LOAD, *roles)
 
@@ -52,7 +44,7 @@ class Stories(BusyTest):
             self.start(3)
             self.wait_regular(ALL)
         self.in_mount(3, "for i in $(seq 50); do echo $i >%s; done" % STATUS)
-        self.cut_power(*ALL)
+        self.cut_power_at_once(*ALL)
         self.boot(1, 2)
         self.wait_regular([1, 2])
         self.write(1, GUEST, "stored on two disks")
@@ -83,16 +75,6 @@ class Stories(BusyTest):
         self.begin(3)
         self.assert_a_write_waits()
 
-    def test_a_file_that_is_overwritten_in_a_stall_does_not_stay_empty(self):
-        self.begin(3)
-        self.write(1, "note", "old")
-        self.syncs_take(FOR_EVER, *ALL)
-        writer = self.lab.popen(1, "sh", "-c", "printf new >%s/note" % MOUNT)
-        wait_for("the new content", lambda: self.read(2, "note") == "new", 20)
-        self.assertIsNone(writer.poll())
-        self.syncs_take(0, *ALL)
-        self.assertEqual(writer.wait(20), 0)
-
     def test_on_corosync(self):
         self.ring([harness.PEERS] * 3, quorum=proxmox_lab.OPTION)
         self.add_guest(*ALL)
@@ -120,16 +102,17 @@ class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
         self.in_mount(1, "mkdir round%d; printf 0 >round%d/sum" % (number, number))
         self.spread(1, *nodes)
         before = {node: len(self.steps(node, "sum")) for node in nodes}
+        earlier_saves = set(self.results("saved"))
         known = set(self.results("created"))
         self.syncs_take(100, *nodes)
         for node in nodes:
-            self.start_load(node, "creator:3", "adder", number=number)
+            self.start_load(node, "creator:3", "adder", "saver:2", number=number)
         wait_for("writes", lambda: len(set(self.results("created")) - known) >= 20, 60)
         if draw.random() < 0.5:
             self.syncs_take(FOR_EVER, *draw.sample(nodes, draw.randint(1, len(nodes))))
         time.sleep(draw.uniform(0, 2))
         off = draw.sample(nodes, count)
-        self.cut_power(*off)
+        self.cut_power_at_once(*off)
         self.boot_again(off)
         self.syncs_take(0, *nodes)
         self.wait_regular(nodes)
@@ -137,6 +120,7 @@ class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
             self.lab.end(node, "python3")
         created = {name for name in set(self.results("created")) - known if name.startswith("node")}
         sums = [int(each) for node in nodes for _, each in self.steps(node, "sum")[before[node]:] if each.isdigit()]
+        self.assert_saves_kept("round%d" % number, set(self.results("saved")) - earlier_saves)
         self.assert_kept("round%d" % number, created, sums)
         return len(created)
 
@@ -150,6 +134,15 @@ class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
         self.wait_regular(sorted(off[:2]))
         self.write(off[0], GUEST, "after the cut")
         self.heal()
+
+    def assert_saves_kept(self, folder, saves):
+        """Each file has its last acknowledged number, or a later one."""
+        last = collections.defaultdict(int)
+        for _, name, number in (each.split(":") for each in saves if each.startswith(folder + ":")):
+            last[name] = max(last[name], int(number))
+        self.write(1, GUEST, "in step")
+        for name, number in last.items():
+            self.assertGreaterEqual(int(self.read(1, folder + "/" + name)), number, name)
 
     def assert_kept(self, folder, created, sums):
         self.assertEqual([each for each, times in collections.Counter(sums).items() if times > 1], [])
@@ -206,6 +199,7 @@ class Watchdog(BusyTest):
                        "longest gap %.1f s" % gap)
         self.assertLess(gap, 45)
         self.assertEqual(set(self.results("recovery") + self.results("agent") + self.results("manager")), {"ok"})
+        self.assertNotIn("ETIMEDOUT", self.results("guest") + self.results("key") + self.results("resources"))
         wait_for("no lock but HA's", lambda: set(self.listing(1, "priv/lock")) == {
             "ha_manager_lock", *("ha_agent_node%d_lock" % node for node in nodes)}, 15)
 

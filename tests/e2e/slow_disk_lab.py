@@ -67,6 +67,15 @@ class SlowDiskTest(proxmox_lab.ProxmoxTest):
         for node in nodes:
             self.shell(node, "rm -f /run/sync_ms " + BACKLOG)
 
+    def cut_power_at_once(self, *nodes):
+        """The programs on the nodes end too."""
+        killers = [self.lab.popen(node, "pkill", "-KILL", "-x", "cfsd|totemd|python3") for node in nodes]
+        for killer in killers:
+            killer.wait(30)
+        self.cut_power(*nodes)
+        for node in nodes:
+            self.shell(node, "rm -rf /run/totemd.*")
+
     def cfsd(self, node, *words):
         return self.lab.run(node, "sh", "-c", '"$@"; echo status $?', "sh", CFSD, *words)
 
@@ -134,14 +143,17 @@ class SlowDiskTest(proxmox_lab.ProxmoxTest):
                 self.assertEqual(self.lab.run_on_files(node, "cat", MOUNT + "/" + folder, written).split(), written)
 
     def rides_out(self, ms, nodes, seconds=70):
-        """No quorum of disks exists without those of `nodes`."""
+        """No quorum of disks exists without those of `nodes`. Half of the disks are enough too."""
         self.syncs_take(ms, *nodes)
-        (self.only_ha_goes_on if ms == FOR_EVER else self.writes_go_on)(self.lab.nodes(), seconds)
+        waits = ms == FOR_EVER and 2 * len(nodes) > len(self.lab.nodes())
+        (self.only_ha_goes_on if waits else self.writes_go_on)(self.lab.nodes(), seconds)
         self.end_stall(*nodes)
         self.writes_go_on(self.lab.nodes())
         self.assert_gaps(self.lab.nodes(), 15)
         self.assert_no_failure("round")
         self.assert_no_failure("scheduler")
+        self.assertEqual([result for node in self.lab.nodes() for _, result in self.steps(node, "counter")
+                          if not result.isdigit()], [])
         self.assert_all_writes_stay()
 
     def move_state_to(self, node, mount):

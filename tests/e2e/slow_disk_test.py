@@ -298,6 +298,7 @@ class TwoNodes(slow_disk_lab.SlowDiskTest, proxmox_lab.DeviceTest):
         self.run_load("scheduler")
         self.rides_out(4000, [2])
         self.rides_out(FOR_EVER, [2])
+        self.rides_out(FOR_EVER, [1, 2])
 
 
 if __name__ == "__main__":

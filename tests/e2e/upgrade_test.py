@@ -209,28 +209,16 @@ class WithWaitingWrites(LoadedUpgradeTest):
 
     def writes_go_on(self, nodes, seconds=0):
         if self.all_current(nodes):
-            self.waited_from = self.waited_from or self.left
             self.only_ha_goes_on(nodes, seconds)
         else:
             super().writes_go_on(nodes, seconds)
-            if self.waited_from and not self.waited_until:
-                self.waited_until = harness.now()
-
-    def shut_down(self, node):
-        self.left = harness.now()
-        super().shut_down(node)
 
     def assert_all_writes_stay(self):
         """A write that waits holds up the listing of its directory, so the next turn checks the files."""
         if not self.all_current(self.lab.nodes()):
             super().assert_all_writes_stay()
 
-    def failures(self, node):
-        return [(at, role, result) for at, role, result in super().failures(node)
-                if (role, result) != ("counter", "ETIMEDOUT") or not self.waited_from < float(at) < self.waited_until]
-
     def test_four_nodes(self):
-        self.waited_from = self.waited_until = None
         self.begin(4)
         self.there_and_back(FOR_EVER)
 
