@@ -68,8 +68,11 @@ TEST_F(Forced, AFormerMajorityWaitsAsLongAsItHearsThatExemptRing) {
     EXPECT_TRUE(merge(1, 2));
 }
 
+// On a sealed ring, this one would count as replaced, and stay out.
 TEST_F(Forced, AFormerMajorityGainsNoQuorumBesideARingThatIsLoadingTheFile) {
     rejoin::Setup heavy = file(2);
+    rejoin::Setup equal = file(3);
+    heavy.sealed = equal.sealed = false;
     heavy.nodes.back().votes = 3;
     load({1, 2, 3}, heavy);
     run(1s);
@@ -77,8 +80,7 @@ TEST_F(Forced, AFormerMajorityGainsNoQuorumBesideARingThatIsLoadingTheFile) {
     ring({1, 2}, Quorum::kOverride);
     run(1s);
     hosts[3].core.reset();
-    hosts[1].installs = false;
-    load({2}, file(3));
+    load({2}, equal);
     run(5s);
     start(3, heavy);
     run(5s);

@@ -107,6 +107,15 @@ TEST_F(Replaced, StaysOutWhenAMemberOfItsRingLeaves) {
     expect_node_1_out();
 }
 
+TEST_F(Replaced, JoinsNoRingThatIsStillLoadingTheFile) {
+    return_unheard({1});
+    hosts[3].installs = false;
+    start(3, old_file);
+    ring({2, 3}, Quorum::kOverride);
+    meet({1});
+    EXPECT_FALSE(admits(1, 2) || admits(1, 3));
+}
+
 TEST_F(Replaced, JoinsOnceItHasItsVotesBack) {
     return_unheard({1});
     meet({1});

@@ -32,7 +32,7 @@ class HeavyNode : public Rejoin {
     bool may_gain_quorum() { return !core(3).former_votes(); }
 };
 
-TEST_F(HeavyNode, GainsNoQuorumWhileItHearsARingThatWentOnWithoutIt) {
+TEST_F(HeavyNode, GainsNoQuorumOnceItHasHeardARingThatWentOnWithoutIt) {
     others_take_its_votes();
     start(3, votes_of_3(2, 3));
     for (int step = 0; step < 700; ++step) {
@@ -42,7 +42,8 @@ TEST_F(HeavyNode, GainsNoQuorumWhileItHearsARingThatWentOnWithoutIt) {
     EXPECT_EQ(problem(3).remedy.on, NodeId{3});
     cut = 3;
     run(5s);
-    EXPECT_TRUE(may_gain_quorum());
+    EXPECT_FALSE(may_gain_quorum());
+    EXPECT_EQ(problem(3).remedy.on, NodeId{3});
 }
 
 TEST_F(HeavyNode, KeepsTheQuorumThatItHas) {
