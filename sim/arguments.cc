@@ -7,7 +7,7 @@
 #include "sim/model/timers.h"
 #include "sim/scenario/scenario.h"
 #include "sim/scenario/units.h"
-#include "totem/process/number_option.h"
+#include "totem/core/number_option.h"
 
 namespace sim {
 
@@ -20,7 +20,7 @@ using ask::parse_loss;
 using ask::parse_positive_time;
 using ask::parse_round_trip;
 using ask::parse_yes_or_no;
-using totem::process::add_number;
+using totem::add_number;
 
 void add_output_options(CLI::App& command, Arguments& arguments) {
     command.add_flag("--json", arguments.json, "print JSON instead of the summary");

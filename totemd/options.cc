@@ -6,7 +6,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "totem/process/number_option.h"
+#include "totem/core/number_option.h"
 
 namespace totem::daemon {
 
@@ -46,7 +46,7 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     app.add_flag("-v,--version", line.version);
     app.add_flag("-h,--help", help);
     app.add_option("--root", line.root);
-    totem::process::add_number(app, "--node", line.node);
+    totem::add_number(app, "--node", line.node);
     try {
         app.parse(argc, argv);
     } catch (const CLI::ParseError& error) {

@@ -12,8 +12,8 @@
 
 #include "cfs/core/tree/digest.h"
 #include "cfs/daemon/exit_codes.h"
+#include "totem/core/number_option.h"
 #include "totem/host/facts.h"
-#include "totem/process/number_option.h"
 
 namespace cfs {
 
@@ -140,9 +140,8 @@ std::variant<CommandLine, CommandLineExit> parse_command_line(int argc, char** a
     app.add_option("--database", line.database)->check(named);
     CLI::Option* root = app.add_option("--root", line.root)->check(named);
     app.add_option("--name", line.name)->check(valid_node_name)->needs(root);
-    totem::process::add_number(app, "--history-days", line.history_days)
-        ->check(CLI::Range(1, 36500));
-    totem::process::add_number(app, "--history-mib", line.history_mib)->check(CLI::Range(0, 65536));
+    totem::add_number(app, "--history-days", line.history_days)->check(CLI::Range(1, 36500));
+    totem::add_number(app, "--history-mib", line.history_mib)->check(CLI::Range(0, 65536));
     std::vector<CLI::Option*> actions{app.add_flag("--asides", line.list_asides),
                                       app.add_option("--restore", restore)->expected(2),
                                       app.add_option("--drop", drop)};
