@@ -44,16 +44,16 @@ class Commands(machines.MachinesTest):
         install(lab, "9.1.6")
         lab.start_daemons(1, ["cfsd"])
         lab.wait_writable([1])
-        lab.shell(1, "echo old >/etc/pve/note; test ! -e %s; pvecm backup /root/without" % ID)
+        lab.shell(1, "echo old >/etc/pve/note; test ! -e %s; pvecm backup /run/without" % ID)
         lab.stop_daemons(1)
         install(lab, "9.1.17")
         first, second = self.start_alone(lab, 1), self.start_alone(lab, 2)
         self.assertNotEqual(first, second)
-        lab.pvecm(2, "backup", "/root/other")
+        lab.pvecm(2, "backup", "/run/other")
         lab.form()
         self.assertEqual(common_id(lab), first)
 
-        for node, backup in (1, "/root/without"), (2, "/root/other"):
+        for node, backup in (1, "/run/without"), (2, "/run/other"):
             lab.pvecm(node, "restore", backup, "-yes")
             self.assertEqual(common_id(lab), first)
         lab.wait_writable([1, 2])
