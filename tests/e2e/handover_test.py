@@ -100,6 +100,8 @@ class Handover(move_cluster.MoveTest):
         if voters == lab.nodes():
             lab.wait_members(voters, 60)
         self.move("quorate-move to-" + to, node)
+        if to == "cfsd":  # a node that joins late saves what its database has from the previous round
+            lab.pvecm(1, "conflict", "dismiss", "-yes")
         for each in lab.nodes():
             self.assertEqual((self.daemon(each), self.writes(each), self.ha_runs(each)), (to, True, True), each)
             self.assertEqual(lab.shell(each, "cat /etc/pve/storage.cfg; find /etc/systemd -name 'quorate-move*'"),

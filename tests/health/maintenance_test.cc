@@ -176,7 +176,7 @@ TEST(Maintenance, AnInterruptedOfflineChangeIsNamedFirstWhileNodesMayDiffer) {
 TEST(Maintenance, AnUnfinishedMoveIsNamedWithTheCommandThatFinishesIt) {
     Facts facts = half_done(0);
     facts.host.move = {.unfinished = true, .command = "quorate-move back"};
-    EXPECT_EQ(problems_of(facts), "unfinished_move 1");
+    EXPECT_EQ(problems_of(facts), "unfinished_move 1: 1 quorate-move back");
     EXPECT_EQ(assess(facts).problems.front().remedy.at(0).node, facts.self);
     facts.host.move.ha_stopped = true;
     facts.host.move.node = NodeId{2};
