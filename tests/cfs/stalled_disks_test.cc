@@ -20,7 +20,7 @@ TEST(StalledDisks, TheDesignPageShowsTheTable) {
         rows.append(" | ").append(row.reason).append(" |\n");
     }
     std::stringstream page;
-    page << std::ifstream(QUORATE_SOURCE_DIR "/docs/internals/replication.md").rdbuf();
+    page << std::ifstream("docs/internals/replication.md").rdbuf();
     EXPECT_TRUE(page.str().contains("| --- | --- | --- |\n" + rows + "\n")) << rows;
 }
 
