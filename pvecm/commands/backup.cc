@@ -17,6 +17,7 @@
 #include "cfs/backup/cfsd_reader.h"
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/pmxcfs_writer.h"
+#include "cfs/core/tree/cluster_id.h"
 #include "pvecm/backup/closed_files.h"
 #include "pvecm/backup/file_listing.h"
 #include "pvecm/backup/restore_plan.h"
@@ -138,6 +139,7 @@ class Restoration {
         plan_ = plan_restore(*backup_, current->tree(), scope);
         if (to_ == nullptr) {
             leave_out_ring_configuration();
+            leave_out_id(current->tree(), scope);
         }
         if (is_emptied()) {
             return fail(*context_, values_->text("file") +
@@ -215,12 +217,12 @@ class Restoration {
     [[nodiscard]] bool is_emptied() const {
         bool has_file = false;
         backup_->visit_entries(cfs::kRootInode, [&](const cfs::EntryRef& entry) {
-            has_file = !entry->is_directory();
+            has_file = !entry->is_directory() && !cfs::is_cluster_id(entry->parent, entry->name);
             return !has_file;
         });
         const bool removes = std::ranges::any_of(
             plan_, [](const SavedFile& step) { return step.file.type == control::kRemoved; });
-        return !has_file && (removes || !backup_->has_children(cfs::kRootInode));
+        return !has_file && (removes || !cfs::has_more_than_id(*backup_));
     }
 
     // An old node list would be refused for its version, or break the cluster.
@@ -241,6 +243,18 @@ class Restoration {
         } else {
             context_->err << "corosync.conf differs from the backup's, and stays as it is. To go "
                              "back, extract it with -to and use pvecm config apply.\n";
+        }
+    }
+
+    // Only cfsd writes the id, also where there is none at the moment.
+    void leave_out_id(const cfs::TreeView& current, const RestoreScope& scope) {
+        const std::string path(cfs::kClusterIdPath);
+        const cfs::EntryRef saved = backup_->resolve(path);
+        const cfs::EntryRef now = current.resolve(path);
+        if (cfs::holds_cluster_id(saved) && scope.covers(path) &&
+            (!now || now->content.digest() != saved->content.digest())) {
+            std::erase_if(plan_, [&](const SavedFile& step) { return step.file.path == path; });
+            context_->err << "cluster-id differs from the backup's, and stays as it is.\n";
         }
     }
 

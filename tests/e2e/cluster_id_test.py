@@ -49,13 +49,16 @@ class Commands(machines.MachinesTest):
         install(lab, "9.1.17")
         first, second = self.start_alone(lab, 1), self.start_alone(lab, 2)
         self.assertNotEqual(first, second)
-        lab.pvecm(2, "backup", "/run/other")
+        lab.pvecm(2, "backup", "/run/only-id")
+        lab.shell(2, "echo other >/etc/pve/note; pvecm backup /run/other; rm /etc/pve/note")
         lab.form()
         self.assertEqual(common_id(lab), first)
 
         for node, backup in (1, "/run/without"), (2, "/run/other"):
             lab.pvecm(node, "restore", backup, "-yes")
             self.assertEqual(common_id(lab), first)
+        self.assertIn("holds no files", lab.shell(2, "! pvecm restore /run/only-id -yes 2>&1"))
+        self.assertIn("stays as it is", lab.shell(2, "pvecm restore /run/other cluster-id 2>&1"))
         lab.wait_writable([1, 2])
         lab.pvecm(2, "leave", "-yes")
         self.assertNotIn(common_id(lab, 2), (first, second))
