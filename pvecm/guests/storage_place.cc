@@ -32,7 +32,7 @@ std::string one_spelling(const std::string& key, const std::string& value) {
     if (value.starts_with('/')) {
         return '/' + joined(split(value, "/"), "/");
     }
-    Lines words = split(value, is_one_of(key, "monhost portals") ? " ,;" : "");
+    Lines words = split(value, is_one_of(key, "monhost portals") ? " \t,;" : "");
     for (std::string& word : words) {
         if (key == "portals" && word.ends_with(kDefaultNvmePort)) {
             word.resize(word.size() - kDefaultNvmePort.size());
@@ -107,7 +107,7 @@ Lines ceph_monitors(const Files& files) {
 std::set<std::string> servers_of(const Section& storage, const Files& files, const Sides& sides) {
     Lines servers;
     for (const auto& [key, value] : settings_that_matter(storage)) {
-        std::ranges::copy(split(names_server(key) ? value : "", " ,;"),
+        std::ranges::copy(split(names_server(key) ? value : "", " \t,;"),
                           std::back_inserter(servers));
     }
     if (servers.empty() && type_of(storage).access == Access::kCeph) {

@@ -68,7 +68,7 @@ std::string content_of(const Section& storage) {
 }
 
 Lines expanded_content(std::string_view list) {
-    Lines contents = split(list, " ,;");
+    Lines contents = split(list, " \t,;");
     for (const auto& [name, included_in] : kGuestContents) {
         if (is_one_of(included_in, list)) {
             contents.emplace_back(name);

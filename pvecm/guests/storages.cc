@@ -308,7 +308,7 @@ class StorageMerge {
         warn_of_backup_settings(name, theirs);
         const bool off = theirs.has_on("disable");
         const Lines allowed = off ? Lines{} : expanded_content(content_of(theirs));
-        for (const std::string& content : split(content_of(own), " ,;")) {
+        for (const std::string& content : split(content_of(own), " \t,;")) {
             Lines lost = expanded_content(content);
             const auto kept = std::erase_if(
                 lost, [&](const std::string& one) { return std::ranges::contains(allowed, one); });

@@ -42,7 +42,7 @@ std::string joined(const Lines& parts, std::string_view separator) {
 std::string lowered(std::string_view text) { return boost::to_lower_copy(std::string(text)); }
 
 bool is_one_of(std::string_view word, std::string_view words) {
-    return std::ranges::count(split(words, " ,;"), word) != 0;
+    return std::ranges::count(split(words, " \t,;"), word) != 0;
 }
 
 bool is_on(std::string_view value) { return !is_one_of(lowered(value), "0 no off false"); }

@@ -38,7 +38,7 @@ TEST_F(TwoStorages, AnExportOfThisNodeIsRefused) {
 
 TEST_F(TwoStorages, EachContentTypeOfGuestsCountsAsDisks) {
     const std::string nas = "\tserver nas.example\n\texport /vm\n\tcontent ";
-    const Lines contents{"images", "rootdir", "vm-vol", "iso,vm-state", "ct-vol"};
+    const Lines contents{"images", "rootdir", "vm-vol", "iso,vm-state", "iso,\tct-vol"};
     for (const std::string& here : contents) {
         for (const std::string& there : contents) {
             EXPECT_EQ(
