@@ -177,13 +177,26 @@ std::optional<Period> in_zone(std::tm parts, std::int64_t seconds, Cursor zone) 
     return between(moments.front(), moments.back() + seconds - 1);
 }
 
+// Midnight of today, in the zone that ends `text`, or else in this host's.
+std::tm today_for(const std::string& text, std::time_t now) {
+    std::tm parts{};
+    const std::size_t sign = text.find_first_of("+-Z", std::min(text.find(':'), text.size()));
+    Cursor zone(text.substr(std::min(sign, text.size())));
+    if (text.ends_with("UTC") || zone.take("%z", parts)) {
+        now += parts.tm_gmtoff;
+        ::gmtime_r(&now, &parts);
+    } else {
+        ::localtime_r(&now, &parts);
+    }
+    parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
+    return parts;
+}
+
 // [WEEKDAY] [DAY] [HH:MM[:SS[.FRACTION]] [ZONE]]
 std::optional<Period> of_date(Cursor text, std::time_t now) {
     std::tm named{};
     const bool has_weekday = text.take("%a ", named);
-    std::tm parts{};
-    ::localtime_r(&now, &parts);
-    parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
+    std::tm parts = today_for(text.rest(), now);
     const bool has_day = take_day(text, parts);
     const auto day = day_of(parts);
     if (!day.ok() || parts.tm_year < 70 ||

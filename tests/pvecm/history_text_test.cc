@@ -77,6 +77,14 @@ TEST_F(Periods, AZoneIsObeyed) {
     EXPECT_EQ(period("2027-01-05 UTC"), "2027-01-05 01:00:00 +86399");
 }
 
+TEST_F(Periods, TodayIsThatOfTheNamedZone) {
+    constexpr std::time_t kLateInUtc = 1799191800;  // 2027-01-05 23:30 UTC, and the 6th here
+    for (const char* text :
+         {"23:30 UTC", "23:30Z", "today 18:30:00 -0500", "00:30 +0100", "00:30"}) {
+        EXPECT_EQ(pvecm::parse_period(text, kLateInUtc)->first, std::uint64_t{kLateInUtc}) << text;
+    }
+}
+
 TEST_F(Periods, ATimeThatOccursTwiceCoversBothUnlessItHasAZone) {
     EXPECT_EQ(period("2026-10-25 02:30:00"), "2026-10-25 02:30:00 +3600");
     EXPECT_EQ(period("2026-10-25 02:30:00 CEST"), period("2026-10-25T00:30:00Z"));
