@@ -177,11 +177,15 @@ FileHistory::Result<FileVersion> FileHistory::find(const std::string& path,
     return own;
 }
 
-FileHistory::Result<bool> FileHistory::was_closed(const std::string& path) const {
+FileHistory::Result<bool> FileHistory::was_closed(const std::string& path, unsigned moves) const {
     bool closed = false;
     std::optional<bool> certain;  // the file exists, or this history has seen its removal
+    std::string moved_to;
     const auto take = [&](const FileVersion& version) {
         if (version.path == path) {
+            if (!certain && version.action == cfs::control::action::kMovedAway) {
+                moved_to = version.other;
+            }
             closed = version.owner_only;
             certain = certain.value_or(version.exists || version.exact);
         }
@@ -190,9 +194,12 @@ FileHistory::Result<bool> FileHistory::was_closed(const std::string& path) const
     if (const auto visited = visit(path, take); !visited) {
         return totem::Unexpected{visited.error()};
     }
+    if (!closed && !moved_to.empty() && moves != 0) {
+        return was_closed(moved_to, moves - 1);
+    }
     return closed ||
            (!certain.value_or(false) && std::ranges::any_of(others(), [&](const Other& other) {
-               const auto there = on(other.node).was_closed(path);
+               const auto there = on(other.node).was_closed(path, moves);
                return there && *there;
            }));
 }

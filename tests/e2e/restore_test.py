@@ -113,6 +113,13 @@ class Restore(files.FilesTest):
         self.shell(1, re.search("chmod g.*", said)[0])
         self.assertEqual(self.readable(), {*still_open, "same", "edited", "removed", "d/old"})
 
+    def test_a_file_that_was_closed_under_another_name_comes_back_closed(self):
+        self.in_mount(1, "echo old >first")
+        self.pvecm(1, "backup", "/run/open.db")
+        self.in_mount(1, "mv first second; chmod 600 second; rm second")
+        self.pvecm(1, "restore", "/run/open.db", "-yes")
+        self.assertEqual((self.read(1, "first"), "first" in self.readable()), ("old\n", False))
+
 
 class BesideHa(files.FilesTest):
     GUEST = "nodes/node%d/qemu-server/100.conf"
