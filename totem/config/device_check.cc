@@ -24,6 +24,7 @@ struct DeviceOption {
 
 constexpr std::string_view kDeviceTime = "a number of milliseconds";
 constexpr auto kDeviceOptions = std::to_array<DeviceOption>({
+    {"model", "net", "net"},
     {"net.host", "a host name or an IP address"},
     {"net.tls", "on, off or required", "on|off|yes|no|1|0|required", true},
     {"net.algorithm", "ffsplit or lms", "ffsplit|lms|2nodelms|test"},
@@ -51,7 +52,7 @@ bool device_accepts(const DeviceOption& option, std::string_view value) {
     }
     if (option.name == "net.host") {
         // An IPv6 address has at least two colons.
-        return value.find_first_of(" \t#\"'[]/,") == std::string_view::npos &&
+        return value.find_first_of(" \t#\"'[]/,;") == std::string_view::npos &&
                std::ranges::count(value, ':') != 1;
     }
     const std::string word = option.any_case ? in_small_letters(value) : std::string(value);

@@ -53,11 +53,19 @@ TEST(DeviceSection, AValueThatCostsTheVoteIsNamedWithItsRightSpelling) {
              {"host: [fd00::3]:5404", "'host: fd00::3' and 'port: 5404'"},
              {"host: [fd00::3]", "'host: fd00::3'"},
              {"host: 192.0.2.3/24", "a host name or an IP address"},
+             {"host: 192.0.2.3;", "a host name or an IP address"},
              {"tie_breaker: Node2", "'tie_breaker: 2'"},
              {"tie_breaker: node9", "lowest, highest or a node id"},
              {"port: 65536", "a number from 1 to 65535"},
              {"connect_timeout: 5s", "a number of milliseconds"}}) {
         EXPECT_EQ(mistakes_in(line), "Write " + right) << line;
+    }
+}
+
+TEST(DeviceSection, SoIsAMisspeltModel) {
+    for (const char* line : {"model: Net\n", "model: net # qnetd\n"}) {
+        const auto mistakes = device_mistakes(with_quorum(device(line)));
+        EXPECT_TRUE(mistakes.size() == 1 && mistakes.front().text.contains("'model: net'")) << line;
     }
 }
 
