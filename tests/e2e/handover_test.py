@@ -169,6 +169,8 @@ class Handover(move_cluster.MoveTest):
             self.assert_booted(1, expected, to)
             self.assert_one_filesystem()
             self.finish(2, to)
+            wait_for("the device on node1", lambda: lab.shell(1, "systemctl is-active corosync-qdevice || true")
+                     .strip() == "active", 60)
 
     def test_a_handover_is_taken_back_after_a_power_cut_or_a_killed_step(self):
         lab = self.begin()

@@ -36,7 +36,12 @@ is_held_back() { [[ -e $state/hold && ! -e $same_boot ]]; }
 release_hold() {
     if is_held_back; then
         echo "starting the ring daemon"
-        forget hold && systemctl start corosync
+        forget hold && systemctl start corosync || return
+        # At the boot, the quorum device has given up for lack of a ring daemon.
+        if systemctl --quiet is-enabled corosync-qdevice 2>/dev/null; then
+            systemctl reset-failed corosync-qdevice
+            systemctl start corosync-qdevice
+        fi
     else
         forget hold
     fi
