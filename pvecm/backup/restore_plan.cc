@@ -60,10 +60,21 @@ class RestorePlanner {
                    : path.starts_with("/nodes/") && closed_guests_.contains(saved.name);
     }
 
+    [[nodiscard]] bool leads_to_a_chosen_path(const std::string& directory) const {
+        return std::ranges::any_of(scope_->paths,
+                                   [&](const auto& path) { return is_within(path, directory); });
+    }
+
+    void restore(const std::string& path, const cfs::Entry& saved, bool exists) {
+        const auto type = saved.is_directory() ? cfs::control::kDirectory : cfs::control::kRegular;
+        plan_.push_back({{path, std::string(type), saved.content.size(), saved.mtime},
+                         exists ? SavedFile::kDiffers : SavedFile::kMissing,
+                         saved.owner_only || is_closed_now(path, saved)});
+    }
+
     void compare(const std::string& path, const cfs::EntryRef& saved, const cfs::EntryRef& now) {
         const bool chosen = scope_->covers(path);
-        const bool above = std::ranges::any_of(
-            scope_->paths, [&](const auto& each) { return is_within(each, path); });
+        const bool above = leads_to_a_chosen_path(path);
         if ((!chosen && !above) || is_within(path, "/priv/lock") || (!saved && scope_->keep_new)) {
             return;
         }
@@ -81,11 +92,7 @@ class RestorePlanner {
         }
         // A directory above a chosen path is created if it is missing, and otherwise left alone.
         if (saved && (!now || (chosen && differs(*saved, *now)))) {
-            const auto type =
-                saved->is_directory() ? cfs::control::kDirectory : cfs::control::kRegular;
-            plan_.push_back({{path, std::string(type), saved->content.size(), saved->mtime},
-                             now ? SavedFile::kDiffers : SavedFile::kMissing,
-                             saved->owner_only || is_closed_now(path, *saved)});
+            restore(path, *saved, now != nullptr);
         } else if (!saved && chosen && path != "/priv") {
             plan_.push_back({{path, std::string(cfs::control::kRemoved)}, SavedFile::kPresent});
         }

@@ -53,13 +53,15 @@ std::map<std::string, std::time_t> recent_traces(const cfs::TreeView& tree) {
 // Empty if none is renewed within a round.
 std::string first_renewed(const std::string& mount,
                           const std::map<std::string, std::time_t>& traces) {
+    const auto is_renewed = [&mount](const auto& trace) {
+        struct stat status {};
+        return ::stat((mount + trace.first).c_str(), &status) == 0 &&
+               status.st_mtime != trace.second;
+    };
     const auto deadline = std::chrono::steady_clock::now() + kRoundAtMost;
     while (std::chrono::steady_clock::now() < deadline) {
-        for (const auto& [path, time] : traces) {
-            struct stat status {};
-            if (::stat((mount + path).c_str(), &status) == 0 && status.st_mtime != time) {
-                return path;
-            }
+        if (const auto found = std::ranges::find_if(traces, is_renewed); found != traces.end()) {
+            return found->first;
         }
         std::this_thread::sleep_for(kPollInterval);
     }

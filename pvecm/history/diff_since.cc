@@ -84,6 +84,24 @@ Cfsd::Result<Listing> list_changes(const FileHistory& history, const std::string
 
 // Takes each file from the history that reaches back furthest. An inexact version in another
 // history may have undone changes that the cluster never had, so that file's record does not count.
+void take_older_records(Listing& own, const Listing& other) {
+    own.begins = std::min(*own.begins, *other.begins);
+    for (const auto& [path, changes] : other.files) {
+        if (!changes.exact || changes.gap) {
+            continue;
+        }
+        Changes& best = own.files[path];
+        if (!best.begins_exactly() || changes.oldest->number < best.oldest->number) {
+            best = changes;
+        }
+    }
+}
+
+bool any_lists(const std::vector<Listing>& listings, const std::string& path) {
+    return std::ranges::any_of(listings,
+                               [&](const Listing& each) { return each.files.contains(path); });
+}
+
 void fill_gaps(Listing& own, const std::vector<Listing>& others, std::uint64_t since) {
     const auto has_watched = [since](const Listing& other) {
         return other.begins && *other.begins <= since && other.problem.empty();
@@ -91,25 +109,12 @@ void fill_gaps(Listing& own, const std::vector<Listing>& others, std::uint64_t s
     if (std::ranges::any_of(others, has_watched)) {
         // This node has only learned late of these changes, which were made before the moment.
         std::erase_if(own.files, [&](const auto& file) {
-            const auto lists = [&](const Listing& other) {
-                return other.files.contains(file.first);
-            };
-            return !file.second.begins_exactly() && std::ranges::none_of(others, lists);
+            return !file.second.begins_exactly() && !any_lists(others, file.first);
         });
     }
     for (const Listing& other : others) {
-        if (!own.begins || !other.begins) {
-            continue;
-        }
-        own.begins = std::min(*own.begins, *other.begins);
-        for (const auto& [path, changes] : other.files) {
-            if (!changes.exact || changes.gap) {
-                continue;
-            }
-            Changes& best = own.files[path];
-            if (!best.begins_exactly() || changes.oldest->number < best.oldest->number) {
-                best = changes;
-            }
+        if (own.begins && other.begins) {
+            take_older_records(own, other);
         }
     }
 }
@@ -233,8 +238,8 @@ class DiffSince {
         } else if ((existed && changes.oldest->previous == 0) || (now.exists && !now.readable)) {
             omit(kExpired, path);
         } else {
-            return show(*changes.oldest, current ? Cfsd::Result<FileContent>(std::move(*current))
-                                                 : run_->history.read(now));
+            return show(*changes.oldest,
+                        current ? Cfsd::Result<FileContent>(*current) : run_->history.read(now));
         }
         return std::nullopt;
     }

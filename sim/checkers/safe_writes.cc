@@ -111,22 +111,26 @@ void SafeWrites::on(const FileAnswered& event) {
     if ((ordinary || event.epoch > last_epoch_) && !ledger_->related(*ref, last_)) {
         check_loss(event.where, *ref);
     }
-    if (!ordinary) {
-        return;
+    if (ordinary) {
+        note_ordinary(event, *ref, disks);
     }
+}
+
+void SafeWrites::note_ordinary(const FileAnswered& event, Ref write, NodeMask disks) {
+    const bool on_quorum = ledger_->may_suffice(event.where.node, disks);
     const FileQuorum& quorum = ledger_->replica(event.where.node).promised_by;
     if (!on_quorum && !quorum.half(disks)) {
         violate(event.where, "S18",
-                "the ordinary write at " + text(ledger_->step(*ref).place) +
+                "the ordinary write at " + text(ledger_->step(write).place) +
                     " is acknowledged, and only on the disks of " + members_text(disks));
     }
     // The other half has the tie-break node, so it may go on alone.
     if (!on_quorum && quorum.majority(quorum.listed & ~disks)) {
         return;
     }
-    const bool other_side = event.epoch > last_epoch_ && !ledger_->related(*ref, last_);
-    if (ledger_->step(*ref).committed && (ledger_->follows(*ref, last_) || other_side)) {
-        last_ = *ref;
+    const bool other_side = event.epoch > last_epoch_ && !ledger_->related(write, last_);
+    if (ledger_->step(write).committed && (ledger_->follows(write, last_) || other_side)) {
+        last_ = write;
         last_epoch_ = std::max(last_epoch_, event.epoch);
     }
 }

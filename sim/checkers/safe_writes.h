@@ -46,6 +46,7 @@ class SafeWrites : public Checker {
     void add_synced(std::uint32_t node, const FilePlace& place);
     [[nodiscard]] NodeMask disks_with(Ref write) const;
     [[nodiscard]] bool may_hold_up_ha(const Where& where) const;
+    void note_ordinary(const FileAnswered& event, Ref write, NodeMask disks);
     // The node goes on from `state`, which lacks the last ordinary write.
     void check_loss(const Where& where, Ref state);
 
