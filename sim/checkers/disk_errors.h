@@ -23,6 +23,9 @@ class DiskErrors : public Checker {
         Node& node = nodes_[event.where.node];
         const bool writable = event.status->obstacle == cfs::Obstacle::kNone;
         if (!writable || event.status->epoch != node.epoch) {
+            for (const auto& [ticket, asked] : node.asked) {
+                judge(event.where, asked, cfs::Refusal::kNone);  // it has not failed so far
+            }
             node = {writable ? event.status->epoch : 0, event.where.at};
         }
     }

@@ -358,9 +358,8 @@ Schedule draw_lone_stall(const Options& options) {
         return {};
     }
     const NodeMask sound = draws.chance(500) ? mask_of(draws.below(options.nodes)) : 0;
-    // It ends before the faults' phase does, since the nodes may be cut off then.
     const std::chrono::seconds begins{3};
-    const Duration lasts = options.heal_at - 2 * begins;
+    const Duration lasts = options.heal_at - begins;
     return {{begins, lasts, fault::SlowDisk{all_nodes(options.nodes) & ~sound, 2 * lasts}}};
 }
 
