@@ -183,9 +183,8 @@ FileHistory::Result<bool> FileHistory::was_closed(const std::string& path, unsig
     std::string moved_to;
     const auto take = [&](const FileVersion& version) {
         if (version.path == path) {
-            if (!certain && version.action == cfs::control::action::kMovedAway) {
-                moved_to = version.other;
-            }
+            const bool moved = !certain && version.action == cfs::control::action::kMovedAway;
+            moved_to = moved ? version.other : moved_to;
             closed = version.owner_only;
             certain = certain.value_or(version.exists || version.exact);
         }
