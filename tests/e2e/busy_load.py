@@ -80,21 +80,20 @@ def creator(index):
 
 
 def saver(index):
-    """Overwrites one file in place, and prints each number whose close has returned, or whose fsync for the second."""
-    name = "saved-%s-%d" % (HOST, index)
-
+    """As creator, but it overwrites each file. Its close acknowledges that, or for the second program its fsync."""
     def save(number):
-        file = os.open(ROUND + "/" + name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC)
-        done = "%s:%s:%d" % (os.path.basename(ROUND), name, number)
+        name = "%s-%s-saved%d-%d" % (HOST, os.path.basename(ROUND), index, number)
+        put(ROUND + "/" + name, "old\n")
+        file = os.open(ROUND + "/" + name, os.O_WRONLY | os.O_TRUNC)
         try:
-            os.write(file, b"%d" % number)
+            os.write(file, name.encode() + b"\n")
             if index == 1:
                 os.fsync(file)
-                step("saved", lambda: done)
+                step("created", lambda: name)
         finally:
             os.close(file)
-        return done
-    repeat("saved", save, 0.02)
+        return name
+    repeat("created", save, 0.02)
 
 
 def adder(_):

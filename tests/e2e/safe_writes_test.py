@@ -102,12 +102,11 @@ class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
         self.in_mount(1, "mkdir round%d; printf 0 >round%d/sum" % (number, number))
         self.spread(1, *nodes)
         before = {node: len(self.steps(node, "sum")) for node in nodes}
-        earlier_saves = set(self.results("saved"))
         known = set(self.results("created"))
         self.syncs_take(100, *nodes)
         for node in nodes:
             self.start_load(node, "creator:3", "adder", "saver:2", number=number)
-        wait_for("writes", lambda: len(set(self.results("created")) - known) >= 20, 60)
+        wait_for("writes", lambda: len(set(self.results("created")) - known) >= 30, 60)
         if draw.random() < 0.5:
             self.syncs_take(FOR_EVER, *draw.sample(nodes, draw.randint(1, len(nodes))))
         time.sleep(draw.uniform(0, 2))
@@ -120,7 +119,6 @@ class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
             self.lab.end(node, "python3")
         created = {name for name in set(self.results("created")) - known if name.startswith("node")}
         sums = [int(each) for node in nodes for _, each in self.steps(node, "sum")[before[node]:] if each.isdigit()]
-        self.assert_saves_kept("round%d" % number, set(self.results("saved")) - earlier_saves)
         self.assert_kept("round%d" % number, created, sums)
         return len(created)
 
@@ -134,15 +132,6 @@ class PowerCuts(BusyTest, proxmox_lab.DeviceTest):
         self.wait_regular(sorted(off[:2]))
         self.write(off[0], GUEST, "after the cut")
         self.heal()
-
-    def assert_saves_kept(self, folder, saves):
-        """Each file has its last acknowledged number, or a later one."""
-        last = collections.defaultdict(int)
-        for _, name, number in (each.split(":") for each in saves if each.startswith(folder + ":")):
-            last[name] = max(last[name], int(number))
-        self.write(1, GUEST, "in step")
-        for name, number in last.items():
-            self.assertGreaterEqual(int(self.read(1, folder + "/" + name)), number, name)
 
     def assert_kept(self, folder, created, sums):
         self.assertEqual([each for each, times in collections.Counter(sums).items() if times > 1], [])
