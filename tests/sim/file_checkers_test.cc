@@ -111,9 +111,10 @@ std::string adoption_by_a_learner(bool opened, std::initializer_list<std::uint32
     for (const std::uint32_t node : outdated) {
         h.publish(FileVotes{FileTale::at(node), 5, 5, false, &heavy});
     }
-    h.open(2, 0b001);
+    h.open(2, 0b010);  // so that its last promise is by those votes too
+    h.open(3, 0b001);
     if (opened) {
-        h.publish(FileNotice{FileTale::at(0), cfs::Notice::Kind::kEpochOpened, id_of(0), 2});
+        h.publish(FileNotice{FileTale::at(0), cfs::Notice::Kind::kEpochOpened, id_of(0), 3});
     }
     h.adopt(1, h.place(0), 0b011);
     return h.property();
