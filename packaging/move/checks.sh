@@ -120,7 +120,7 @@ check_default_encryption() {
     [[ ! $(option secauth) && ! ($(option crypto_cipher) && $(option crypto_hash)) ]] || return 0
     for node in "${nodes[@]}"; do
         [[ ${fact[$node.id]-} && ${fact[$node.package]-} != quorate* ]] || continue
-        if ! said=$(on "$node" corosync -v 2>&1); then
+        if ! said=$(on "$node" corosync_features 2>&1); then
             problem "$node: corosync -v fails, so it is unknown whether the ring is encrypted: $said"
         elif [[ $said == *enforce_encryption* ]]; then
             problem "$node: this corosync encrypts although corosync.conf has no secauth line. totemd would not, and" \

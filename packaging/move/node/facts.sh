@@ -99,3 +99,6 @@ ring_files() {
     done < <(configured_paths logfile)
     tar -C / -c -f - --dereference --exclude='fdata*' --exclude='core*' "${members[@]}"
 }
+
+# Its version, and the features that it was built with.
+corosync_features() { corosync -v; }
