@@ -118,6 +118,8 @@ systemd-run() { lab_act systemd-run "$3" "${*: -1}" && lab_start "${3#--unit=}";
 
 # ---- the ring and the files ------------------------------------------------------------------------
 
+corosync() { echo 'Built-in features: enforce_encryption'; }
+
 corosync-quorumtool() {
     lab_runs corosync || return 1
     local members=(/lab/node?/units/corosync) nodes=(/lab/node?) conf device=0 quorum quorate=No

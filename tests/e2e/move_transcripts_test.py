@@ -242,6 +242,13 @@ class Transcripts(unittest.TestCase):
         self.play("This node was off during the move to cfsd", command + " --local")
         self.compare()
 
+    def test_a_corosync_that_encrypts_by_default_is_refused_without_secauth(self):
+        command = self.install(count=1)
+        self.lab.run("sed -i /secauth/d /etc/corosync/corosync.conf")
+        lines = self.lab.run(command)
+        self.assertIn("this corosync encrypts", " ".join(" ".join(lines).split()))
+        self.assertIn("corosync_features", self.lab.functions_run_on_nodes())
+
     def test_to_knet(self):
         self.lab.cluster(package="quorate-totemd 1", units=["corosync"], transport="udpu")
         self.play("corosync cannot run this cluster", "quorate-move back")
