@@ -19,11 +19,11 @@ def table_rows(page, first_heading):
 
 
 class Rules(unittest.TestCase):
-    def test_the_manual_has_each_name_and_reason(self):
-        rows = table_rows("docs/admin/cfsd.md", "rule | reason")
+    def test_the_table_of_conditions_has_each_name_and_reason(self):
+        rows = table_rows("docs/internals/histories.md", "rule | reason")
         self.assertEqual([(name.strip("`"), reason) for name, reason, _ in rows], rules_of_the_replica())
 
-    def test_the_design_page_has_each_name(self):
+    def test_the_table_of_sides_has_each_name(self):
         rows = table_rows("docs/internals/histories.md", "rules, in order")
         self.assertEqual([name.strip("`") for names, _ in rows for name in names.split(", ")],
                          [name for name, _ in rules_of_the_replica()])
