@@ -9,6 +9,7 @@ function(quorate_lab_test name script)
 endfunction()
 
 quorate_lab_test(e2e_lab ${CMAKE_CURRENT_SOURCE_DIR}/lab_test.py)
+quorate_lab_test(e2e_verbs ${CMAKE_CURRENT_SOURCE_DIR}/verbs_test.py)
 quorate_lab_test(e2e_example ${CMAKE_CURRENT_SOURCE_DIR}/example_test.py)
 quorate_lab_test(e2e_local_cluster ${CMAKE_CURRENT_SOURCE_DIR}/local_cluster_test.py OnALabMachine)
 quorate_lab_test(e2e_ring ${CMAKE_CURRENT_SOURCE_DIR}/ring_test.py)

@@ -12,10 +12,15 @@ import signal
 import subprocess
 import tempfile
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 import harness
 import machines
 from harness import wait_for
+
+if TYPE_CHECKING:
+    from lab import Cluster
+    from node import Node
 
 PACKAGING = os.path.join(harness.SOURCE, "packaging")
 # Debian's packages that apt can install on BootedMachines. Their only mirror is the directory /srv/mirror.
@@ -154,6 +159,65 @@ def image(offline: str) -> str:
     script = IMAGE.format(offline=offline) % depends
     return subprocess.check_output(
         [os.path.join(PACKAGING, "debian-root"), suite(), "--then", script, "machine"], text=True).strip()
+
+
+def boot_debian(lab: "Cluster", offline: str) -> None:
+    """Boots a clean Debian on each node of the lab."""
+    root, key, known = image(offline), os.path.join(lab.state, "root_key"), ""
+    for node in lab:
+        node.machine = Machine(image=root, name="node%d" % node, network=int(lab.holder("node%d" % node)))
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    for node in lab:
+        machine_of(node).boot()
+        lab.enter(node)
+        for name, path in packages().items():
+            shutil.copy(path, machine_of(node).path("/root/%s.deb" % name))
+        shutil.copy(key, machine_of(node).path("/tmp/root_key"))
+        node.shell(SETUP)
+        known += "node%d,10.99.*.%d %s" % (node, node, node.read("/etc/ssh/ssh_host_ed25519_key.pub"))
+    for node in lab:
+        node.write("/root/.ssh/known_hosts", known)
+
+
+def machine_of(node: "Node") -> Machine:
+    assert node.machine, "node%d has no systemd" % node
+    return node.machine
+
+
+def switch_off(nodes: list["Node"]) -> None:
+    for node in nodes:
+        machine_of(node).switch_off()
+
+
+def switch_on(nodes: list["Node"]) -> None:
+    for node in nodes:
+        machine_of(node).switch_on()
+    for node in nodes:
+        machine_of(node).boot()
+        node.lab.enter(node)
+    for node in nodes:
+        wait_for("/etc/pve on node%d" % node, lambda: node.attempt("mountpoint", "-q", "/etc/pve")[0] == 0, 60)
+
+
+def apt(node: "Node", *words: str) -> str:
+    return node.succeed("env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-y",
+                        "-o", "Dpkg::Options::=--force-confold", *words)
+
+
+def make_stock(node: "Node") -> None:
+    """Removes the packages that the machine has only because Quorate needs them."""
+    node.shell("xargs dpkg --purge </srv/only-for-quorate")
+
+
+def set_up_quorate(lab: "Cluster") -> None:
+    """Installs the package, and starts its daemons with the lab's corosync.conf."""
+    lab.install()
+    for node in lab.listed:
+        node.configure()
+        node.run("systemctl", "restart", "corosync")
+    lab.wait_members(lab.listed, 60)
+    for node in lab.listed:
+        node.run("systemctl", "restart", "cfsd", timeout=120)
 
 
 class BootedMachines(machines.Machines):

@@ -18,6 +18,15 @@ QDEVICE = "usr/sbin/corosync-qdevice"
 QNETD = "usr/bin/corosync-qnetd"
 
 
+def start_device(node):
+    node.spawn("qdevice", *harness.PEER_ENV, os.path.join(harness.PEER, QDEVICE), "-f", "-d")
+
+
+def start_qnetd(machine):
+    machine.lab.lab("start", str(machine), "qnetd", *harness.PEER_ENV, os.path.join(harness.PEER, QNETD),
+                    "-f", "-s", "off")
+
+
 class DevicePrograms:
     def background(self, cluster, machine, name, program, *words):
         cluster.lab("start", str(machine), name, *harness.PEER_ENV, os.path.join(harness.PEER, program), *words)

@@ -1,19 +1,27 @@
 import unittest
 
-from files import FilesTest
-from harness import OURS
+from lab import ClusterTest
 
 
-class Example(FilesTest):
+class Example(ClusterTest):
     def test_a_node_that_was_cut_off_catches_up(self):
-        self.ring([OURS] * 3)  # three machines with totemd and cfsd
-        self.lab.lab("partition", "1,2", "3")
-        self.wait_status([3], obstacle="no-quorum")
-        self.wait_status([1, 2], writable=True, synced=[1, 2])
-        self.write(1, "note", "hello")
-        self.lab.lab("heal")
-        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
-        self.assertEqual(self.read(3, "note"), "hello")
+        one, two, three = lab = self.cluster(3)  # encrypted knet, two links
+        lab.partition([one, two], [three])
+        lab.wait_status([three], obstacle="no-quorum")
+        lab.wait_status([one, two], writable=True, synced=[1, 2])
+        one.write("note", "hello")
+        lab.heal()
+        lab.wait_status(lab, writable=True, synced=[1, 2, 3])
+        self.assertEqual(three.read("note"), "hello")
+
+    def test_a_node_that_was_off_catches_up(self):
+        one, two, three = lab = self.cluster(3)
+        three.power_off()
+        lab.wait_status([one, two], writable=True, synced=[1, 2])
+        one.write("note", "hello")
+        three.boot()
+        lab.wait_status(lab, writable=True, synced=[1, 2, 3])
+        self.assertEqual(three.read("note"), "hello")
 
 
 if __name__ == "__main__":

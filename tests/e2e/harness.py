@@ -45,6 +45,8 @@ FULL = os.environ.get("QUORATE_FULL") == "1"
 long_only = unittest.skipUnless(FULL, "only in ./check --long")
 # (transport, secauth) of all rings that there are.
 CELLS = [("udpu", False), ("udp", False), ("udpu", True), ("udp", True)]
+# The assertions of unittest, for functions outside a test's class.
+checks = unittest.TestCase()
 
 
 def runs_alone(test):

@@ -8,10 +8,14 @@ import json
 import os
 import subprocess
 from collections.abc import Iterable
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import harness
 from harness import wait_for
+
+if TYPE_CHECKING:
+    from lab import Cluster
+    from node import Node
 
 SSH = os.path.join(harness.BUILD, "sshd")
 SETUP = os.path.join(harness.SOURCE, "tests", "support", "lab-ssh")
@@ -21,6 +25,27 @@ PATH = TOOLS + ":/usr/sbin:/usr/bin:/sbin:/bin"
 CONF = "/etc/corosync/corosync.conf"
 SHARED_CONF = "/etc/pve/corosync.conf"
 KEY = "/etc/corosync/authkey"
+
+
+def start_sshd(lab: "Cluster") -> None:
+    """Root can then log in from each machine to each without a prompt."""
+    subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), SSH, "sshd"], check=True)
+    programs = [os.path.join(harness.BIN, name) for name in ("totemd", "cfsd", "pvecm", "totemctl")]
+    os.symlink(programs[1], os.path.join(lab.state, "pmxcfs"))
+    programs.append(os.path.join(lab.state, "pmxcfs"))
+    subprocess.run([SETUP, SSH, *programs], check=True, env=lab.env)
+
+
+def restart_sshd(node: "Node") -> None:
+    node.run("env", "LD_LIBRARY_PATH=%s/libs" % SSH, SSH + "/usr/sbin/sshd", "-E", "/var/log/sshd.log")
+    wait_for("sshd on node%d" % node, lambda: node.run("ss", "-Hltn", "sport = 22"), 10)
+
+
+def start_device(node: "Node") -> None:
+    """corosync-qdevice, if pvecm has set one up there."""
+    node.shell("""test -d /etc/corosync/qdevice || exit 0
+        mkdir -p /run/corosync-qdevice
+        setsid --fork corosync-qdevice -f </dev/null >>/var/log/corosync/qdevice.log 2>&1""")
 
 
 class Machines(harness.Cluster):
