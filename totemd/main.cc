@@ -2,6 +2,8 @@
 // hands over to Daemon.
 //
 // Source: config.md 1 and 15; samples/config-errors.txt, access.txt.
+#include "totemd/main.h"
+
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -228,7 +230,9 @@ int print_failover(const CommandLine& line) {
     return 0;
 }
 
-int run(int argc, char** argv) {
+}  // namespace
+
+int run_main(int argc, char** argv) {
     process::open_closed_streams();
     const auto parsed = parse_command_line(argc, argv);
     if (const auto* exit = std::get_if<CommandLineExit>(&parsed)) {
@@ -254,8 +258,4 @@ int run(int argc, char** argv) {
     return start(line, log);
 }
 
-}  // namespace
 }  // namespace totem::daemon
-
-// NOLINTNEXTLINE(bugprone-exception-escape): LastWords tells what ended the program
-int main(int argc, char** argv) { return totem::daemon::run(argc, argv); }
