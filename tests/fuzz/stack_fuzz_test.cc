@@ -202,12 +202,12 @@ TEST_P(StackFuzz, SurvivesAnyContentAndSettlesAgain) {
     Random random(GetParam() ? 77 : 7);
     StackPair pair;
     for (std::uint32_t id = 1; id <= 2; ++id) {
-        pair.step(id, totem::Input(totem::Start{}));
+        pair.start(id);
     }
     ASSERT_TRUE(pair.run_until([&] { return pair.settled(); }, seconds(60)));
     connect(pair);
     ASSERT_FALSE(pair.run_until([] { return false; }, seconds(1)));
-    const std::size_t events = pair.member(1).events;
+    const std::size_t events = pair.events;
     for (std::size_t life = 0; life < kLives; ++life) {
         ASSERT_TRUE(lead(pair)) << "life " << life;
         for (std::size_t i = 0; i < kMessagesPerLife; ++i) {
@@ -219,8 +219,8 @@ TEST_P(StackFuzz, SurvivesAnyContentAndSettlesAgain) {
         ASSERT_TRUE(settle_again(pair)) << "life " << life << "\n" << pair.describe();
     }
     // The noise was understood in part, and refused in part.
-    EXPECT_GT(pair.member(1).malformed, kLives * kMessagesPerLife / 20);
-    EXPECT_GT(pair.member(1).events, events + kLives);
+    EXPECT_GT(pair.malformed, kLives * kMessagesPerLife / 20);
+    EXPECT_GT(pair.events, events + kLives);
 }
 
 INSTANTIATE_TEST_SUITE_P(When, StackFuzz, ::testing::Values(false, true),

@@ -5,17 +5,14 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <map>
-#include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "tests/support/frames.h"
+#include "tests/totem/group/stack_ring.h"
 #include "totem/api/cfg_door.h"
 #include "totem/api/cmap_door.h"
 #include "totem/api/cpg_door.h"
@@ -34,13 +31,6 @@ namespace fuzz {
 
 using frames::Frame;
 using totem::NodeId;
-using totem::group::StackInput;
-
-inline totem::RingConfig ring_of(std::uint32_t id) {
-    totem::RingConfig config;
-    config.self = NodeId{id};
-    return config;
-}
 
 inline totem::group::ClusterFacts facts_of(std::uint32_t id) {
     totem::group::ClusterFacts facts;
@@ -62,10 +52,9 @@ inline votequorum::Options votes_of(std::uint32_t id) {
 }
 
 // One node, put together as the daemon does it.
-struct Member {
-    explicit Member(std::uint32_t id)
-        : stack(ring_of(id), pool),
-          cmap(store, facts_of(id)),
+struct Services {
+    Services(std::uint32_t id, totem::group::Stack& stack)
+        : cmap(store, facts_of(id)),
           cfg(facts_of(id)),
           cpg(NodeId{id}),
           quorum(votequorum::QuorumService::Model::kSet),
@@ -84,15 +73,7 @@ struct Member {
             stack.add(*each);
         }
     }
-    Member(const Member&) = delete;
-    Member& operator=(const Member&) = delete;
-    Member(Member&&) = delete;
-    Member& operator=(Member&&) = delete;
-    ~Member() { effects.clear(); }
 
-    totem::FramePool pool;
-    totem::group::StackEffects effects;
-    totem::group::Stack stack;
     totem::group::CmapStore store;
     totem::group::CmapService cmap;
     totem::group::CfgService cfg;
@@ -104,34 +85,21 @@ struct Member {
     totem::ipc::CpgDoor cpg_door;
     votequorum::QuorumDoor quorum_door;
     votequorum::VotequorumDoor votequorum_door;
-    std::optional<totem::Instant> wake_at;
-    std::size_t events = 0;     // to clients
-    std::size_t malformed = 0;  // notices of a message that could not be read
 };
 
-class StackPair {
+class StackPair : public group_test::StackRing {
   public:
-    StackPair() {
-        for (std::uint32_t id = 1; id <= 2; ++id) {
-            members_[id] = std::make_unique<Member>(id);
-        }
+    StackPair() : StackRing(2) {
+        after_step = [this](Member& at) { count(at); };
+        on_send = [this](const Frame& bytes) { keep_payload(bytes); };
     }
-    ~StackPair() { queue_.clear(); }  // before the pools
-    StackPair(const StackPair&) = delete;
-    StackPair& operator=(const StackPair&) = delete;
-    StackPair(StackPair&&) = delete;
-    StackPair& operator=(StackPair&&) = delete;
 
-    Member& member(std::uint32_t id) { return *members_.at(id); }
     // The payloads that these two have multicast themselves.
     std::vector<Frame> payloads;
+    // Of node 1:
+    std::size_t events = 0;     // to clients
+    std::size_t malformed = 0;  // notices of a message that could not be read
 
-    void step(std::uint32_t id, const StackInput& input) {
-        Member& at = member(id);
-        at.effects.clear();
-        at.stack.step(now_, input, at.effects);
-        perform(id, at);
-    }
     // `payload` as the next message of node 2, in total order.
     void deliver_to_first(const Frame& payload) {
         Member& at = member(1);
@@ -145,106 +113,52 @@ class StackPair {
         std::ranges::copy(payload, frame.writable().begin() + totem::kDataHeaderBytes);
         step(1, totem::Input(totem::Received{.frame = std::move(frame)}));
     }
-    // False: `reached` did not come true within `limit`.
-    template <typename Condition>
-    bool run_until(const Condition& reached, totem::Duration limit) {
-        const totem::Instant end = now_ + limit;
-        while (!reached()) {
-            if (!advance(end)) {
-                return false;
-            }
-        }
-        return true;
-    }
     // Both on one ring of two, with nothing left to tell each other.
     [[nodiscard]] bool settled() {
-        return std::ranges::all_of(members_, [this](const auto& each) {
-            const totem::Snapshot now = each.second->stack.node().snapshot();
+        return std::ranges::all_of(std::array{1U, 2U}, [this](std::uint32_t id) {
+            const totem::group::Stack& stack = member(id).stack;
+            const totem::Snapshot now = stack.node().snapshot();
             return now.state == totem::State::kOperational && now.members_size == 2 &&
-                   now.ring == member(1).stack.node().ring() && each.second->stack.ready() &&
-                   !each.second->stack.synchronising();
+                   now.ring == member(1).stack.node().ring() && stack.ready() &&
+                   !stack.synchronising();
         });
     }
 
     // Where both stand, for a failure.
     [[nodiscard]] std::string describe() {
         std::string text;
-        for (const auto& [id, each] : members_) {
-            const totem::Snapshot now = each->stack.node().snapshot();
+        for (const std::uint32_t id : {1U, 2U}) {
+            const totem::group::Stack& stack = member(id).stack;
+            const totem::Snapshot now = stack.node().snapshot();
             text += "node " + std::to_string(id) + ": state " +
                     std::to_string(static_cast<int>(now.state)) + ", ring number " +
                     std::to_string(now.ring.seq) + ", members " + std::to_string(now.members_size) +
-                    ", ready " + std::to_string(each->stack.ready()) + ", synchronising " +
-                    std::to_string(each->stack.synchronising()) + "\n";
+                    ", ready " + std::to_string(stack.ready()) + ", synchronising " +
+                    std::to_string(stack.synchronising()) + "\n";
         }
         return text;
     }
 
   private:
-    struct Arrival {
-        std::uint32_t to = 0;
-        totem::Input input;
-    };
-
-    void perform(std::uint32_t id, Member& at) {
-        if (const auto bound = at.effects.ring.persist) {
-            push(id, totem::Persisted{.ring_seq = *bound});
+    void count(Member& at) {
+        if (at.id == NodeId{1}) {
+            events += at.clients.size();
+            malformed += static_cast<std::size_t>(
+                std::ranges::count(at.notices, totem::group::Notice::Kind::kMalformedMessage,
+                                   &totem::group::Notice::kind));
         }
-        for (const totem::Datagram& datagram : at.effects.ring.datagrams) {
-            send(id, datagram);
-        }
-        at.wake_at = at.effects.ring.wake_at;
-        at.events += at.effects.clients.size();
-        at.malformed += static_cast<std::size_t>(
-            std::ranges::count(at.effects.notices, totem::group::Notice::Kind::kMalformedMessage,
-                               &totem::group::Notice::kind));
-        at.effects.clear();
+        at.clients.clear();
+        at.notices.clear();
     }
-    void send(std::uint32_t from, const totem::Datagram& datagram) {
-        Frame bytes(datagram.head.begin(), datagram.head.begin() + datagram.head_size);
-        const auto body = datagram.body.bytes();
-        bytes.insert(bytes.end(), body.begin(), body.end());
+    void keep_payload(const Frame& bytes) {
         const auto header = totem::decode_data_header(bytes);
         if (header && !header->encapsulated && payloads.size() < 500) {
             payloads.emplace_back(bytes.begin() + totem::kDataHeaderBytes, bytes.end());
         }
-        for (auto& [id, to] : members_) {
-            if (datagram.to == totem::kNoNode ? id != from : id == raw(datagram.to)) {
-                push(id, totem::Received{.frame = to->pool.copy(bytes)});
-            }
-        }
-    }
-    void push(std::uint32_t to, totem::Input input) {
-        queue_.emplace(std::pair(now_ + std::chrono::microseconds(100), ++pushed_),
-                       Arrival{to, std::move(input)});
-    }
-    // The next arrival or deadline not after `end`; false when there is none.
-    bool advance(totem::Instant end) {
-        std::uint32_t due = 0;
-        totem::Instant next = queue_.empty() ? end : queue_.begin()->first.first;
-        for (const auto& [id, each] : members_) {
-            if (each->wake_at && *each->wake_at < next) {
-                due = id;
-                next = *each->wake_at;
-            }
-        }
-        if (next >= end) {
-            return false;
-        }
-        now_ = std::max(now_, next);
-        if (due != 0) {
-            step(due, totem::Input(totem::Wake{}));
-            return true;
-        }
-        const Arrival first = std::move(queue_.extract(queue_.begin()).mapped());
-        step(first.to, first.input);
-        return true;
     }
 
-    std::map<std::uint32_t, std::unique_ptr<Member>> members_;
-    std::map<std::pair<totem::Instant, std::uint64_t>, Arrival> queue_;
-    std::uint64_t pushed_ = 0;
-    totem::Instant now_{};
+    Services first_{1, member(1).stack};
+    Services second_{2, member(2).stack};
 };
 
 }  // namespace fuzz

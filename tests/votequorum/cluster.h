@@ -9,19 +9,19 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <map>
 #include <memory>
 #include <set>
 #include <utility>
 #include <vector>
 
-#include "tests/totem/api/fake_outbox.h"
+#include "tests/totem/api/total_order.h"
 #include "votequorum/core/service.h"
 
 namespace votequorum_test {
 
 using doors_test::Dice;
 using doors_test::FakeOutbox;
+using doors_test::Nodes;
 using totem::Configuration;
 using totem::FramePool;
 using totem::NodeId;
@@ -30,7 +30,6 @@ using votequorum::Options;
 using votequorum::QuorumService;
 using votequorum::QuorumView;
 using votequorum::VoteQuorum;
-using Nodes = std::vector<NodeId>;
 
 // One life of one node.
 class TestNode final : public votequorum::QuorumListener {
@@ -77,6 +76,13 @@ class TestNode final : public votequorum::QuorumListener {
         settled = true;
         EXPECT_EQ(quorum.view().ring, ring);
     }
+    void receive(NodeId sender, const doors_test::Sent& message, const totem::FrameRef& frame) {
+        // Of each function's messages (wire.md 6.3).
+        static constexpr std::array<std::size_t, 4> kBytes{32, 32, 280, 528};
+        EXPECT_EQ(message.service, totem::group::ServiceId::kVotequorum);
+        EXPECT_EQ(message.bytes.size(), kBytes.at(message.function));
+        votes.on_message(sender, message.function, frame, out);
+    }
     [[nodiscard]] bool quorate() const { return quorum.view().quorate; }
 
     FakeOutbox out;
@@ -89,9 +95,9 @@ class TestNode final : public votequorum::QuorumListener {
     std::vector<votequorum::MembershipChange> memberships;
 };
 
-class Cluster {
+class Cluster : public doors_test::TotalOrder<TestNode> {
   public:
-    explicit Cluster(std::uint64_t seed = 1) : dice(seed) {}
+    explicit Cluster(std::uint64_t seed = 1) : dice(seed) { shuffle_with(dice); }
 
     void start(const Options& options) {
         nodes[options.self] = std::make_unique<TestNode>(options, pool);
@@ -112,7 +118,6 @@ class Cluster {
         settle({leaver.votes.members().begin(), leaver.votes.members().end()});
         EXPECT_FALSE(leaver.votes.taking_leave());
     }
-    [[nodiscard]] TestNode& at(std::uint32_t node) { return *nodes.at(NodeId{node}); }
 
     // The nodes (ascending) form a ring, synchronise, and everything sent is delivered.
     void form(const Nodes& members) {
@@ -157,12 +162,6 @@ class Cluster {
             nodes.at(node)->out.sent.clear();
         }
     }
-    // Delivers what was sent, in one order, until nothing is left to say.
-    void settle(const Nodes& members) {
-        for (int round = 0; deliver(members); ++round) {
-            ASSERT_LT(round, 10) << "the nodes do not stop talking";
-        }
-    }
     // So much time passes for everybody; whoever wanted to be woken by then is.
     void wait(std::chrono::milliseconds span) {
         for (const auto& [id, node] : nodes) {
@@ -194,42 +193,30 @@ class Cluster {
 
     static constexpr const char* kDevice = "Qdevice";
 
-    FramePool pool;
-    std::map<NodeId, std::unique_ptr<TestNode>> nodes;
     Dice dice;
     // The node for whose ring the quorum device votes when rings form; kNoNode: for none.
     NodeId device_favours = totem::kNoNode;
 
   private:
     void begin(const Nodes& members) {
-        const RingId ring{members.front(), next_ring_ += 4};
-        std::map<NodeId, Nodes> along;
-        for (const NodeId node : members) {
-            for (const NodeId other : members) {
-                const bool fresh = nodes.at(node)->ring == RingId{};
-                if (node == other || (!fresh && nodes.at(node)->ring == nodes.at(other)->ring)) {
-                    along[node].push_back(other);
-                }
-            }
-        }
-        for (const NodeId node : members) {
-            TestNode& each = *nodes.at(node);
+        new_ring(members, [&](NodeId node, const auto& transitional, const auto& regular) {
+            TestNode& each = at(node);
             each.settled = false;
             each.out.wake.reset();
-            each.configuration({Configuration::Kind::kTransitional, ring, along[node], {}, {}});
+            each.configuration(transitional);
             if (aborted_.erase(node) > 0) {
                 each.quorum.sync_abort(each.out);
                 each.votes.sync_abort(each.out);
             }
-            each.configuration({Configuration::Kind::kRegular, ring, members, {}, {}});
-            each.quorum.sync_begin(ring, along[node], members, each.out);
-            each.votes.sync_begin(ring, along[node], members, each.out);
+            each.configuration(regular);
+            each.quorum.sync_begin(each.ring, transitional.members, members, each.out);
+            each.votes.sync_begin(each.ring, transitional.members, members, each.out);
             if (each.votes.device().registered()) {
                 const bool votes = std::ranges::binary_search(members, device_favours);
                 EXPECT_EQ(poll(raw(node), votes), votequorum::DeviceAnswer::kDone);
             }
             EXPECT_EQ(each.votes.sync_step(each.out), totem::group::SyncStep::kDone);
-        }
+        });
     }
     void activate(const Nodes& members) {
         deliver(members);
@@ -237,34 +224,7 @@ class Cluster {
             nodes.at(node)->votes.sync_activate(nodes.at(node)->out);
         }
     }
-    // One round of whatever is queued: senders in a random order, each in its own order.
-    bool deliver(const Nodes& members) {
-        std::map<NodeId, std::vector<doors_test::Sent>> queued;
-        Nodes senders;
-        for (const NodeId node : members) {
-            if (!nodes.at(node)->out.sent.empty()) {
-                queued[node] = std::exchange(nodes.at(node)->out.sent, {});
-                senders.push_back(node);
-            }
-        }
-        const bool any = !senders.empty();
-        while (!senders.empty()) {
-            const auto at =
-                senders.begin() + static_cast<std::ptrdiff_t>(dice.below(senders.size()));
-            for (const auto& message : queued[*at]) {
-                EXPECT_EQ(message.service, totem::group::ServiceId::kVotequorum);
-                EXPECT_EQ(message.bytes.size(), kBytes.at(message.function));
-                inject(*at, message.function, message.bytes, members);
-            }
-            senders.erase(at);
-        }
-        return any;
-    }
 
-    // Of each function's messages (wire.md 6.3).
-    static constexpr std::array<std::size_t, 4> kBytes{32, 32, 280, 528};
-
-    std::uint64_t next_ring_ = 0;
     std::set<NodeId> aborted_;
 };
 

@@ -10,8 +10,8 @@ namespace {
 
 std::unique_ptr<StackPair> settled_pair() {
     auto pair = std::make_unique<StackPair>();
-    pair->step(1, totem::Input(totem::Start{}));
-    pair->step(2, totem::Input(totem::Start{}));
+    pair->start(1);
+    pair->start(2);
     TOTEM_CHECK(pair->run_until([&] { return pair->settled(); }, std::chrono::seconds(60)));
     return pair;
 }

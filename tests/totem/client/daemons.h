@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "tests/totem/api/fake_outbox.h"
+#include "tests/totem/api/total_order.h"
 #include "totem/api/cpg_door.h"
 #include "totem/client/group_client.h"
 #include "totem/group/cpg_service.h"
@@ -17,12 +17,12 @@
 
 namespace client_test {
 
+using doors_test::Nodes;
 using totem::Configuration;
 using totem::NodeId;
 using totem::RingId;
 using totem::client::Door;
 using totem::group::ConnectionId;
-using Nodes = std::vector<NodeId>;
 
 struct Daemon {
     Daemon(NodeId self, std::uint32_t expected, totem::FramePool& pool)
@@ -31,6 +31,25 @@ struct Daemon {
     std::vector<totem::group::Service*> services() { return {&cpg, &quorum, &votes}; }
     totem::group::Door& door(Door which) {
         return which == Door::kCpg ? static_cast<totem::group::Door&>(cpg_door) : quorum_door;
+    }
+    void begin(const Configuration& transitional, const Configuration& regular) {
+        ring = regular.ring;
+        cpg_door.on_vouching(false, out);
+        for (const auto& change : {transitional, regular}) {
+            for (auto* service : services()) {
+                service->on_configuration(change, out);
+            }
+        }
+        for (auto* service : services()) {
+            service->sync_begin(ring, transitional.members, regular.members, out);
+        }
+    }
+    void receive(NodeId sender, const doors_test::Sent& message, const totem::FrameRef& frame) {
+        for (auto* service : services()) {
+            if (service->id() == message.service) {
+                service->on_message(sender, message.function, frame, out);
+            }
+        }
     }
 
     doors_test::FakeOutbox out;
@@ -42,96 +61,38 @@ struct Daemon {
     RingId ring;
 };
 
-class Ring {
+class Ring : public doors_test::TotalOrder<Daemon> {
   public:
-    explicit Ring(std::uint32_t nodes) {
-        for (std::uint32_t id = 1; id <= nodes; ++id) {
+    explicit Ring(std::uint32_t count) {
+        for (std::uint32_t id = 1; id <= count; ++id) {
             all.push_back(NodeId{id});
-            daemons[NodeId{id}] = std::make_unique<Daemon>(NodeId{id}, nodes, pool);
+            nodes[NodeId{id}] = std::make_unique<Daemon>(NodeId{id}, count, pool);
         }
     }
-    Daemon& at(std::uint32_t id) { return *daemons.at(NodeId{id}); }
 
     // `members` form a ring and synchronise; the services take their turns one after the other.
     void form(const Nodes& members) {
-        const RingId ring{members.front(), next_ring_ += 4};
-        std::map<NodeId, Nodes> along;
-        for (const NodeId node : members) {
-            for (const NodeId other : members) {
-                const bool old = daemons.at(node)->ring.seq != 0;
-                if (node == other || (old && daemons.at(node)->ring == daemons.at(other)->ring)) {
-                    along[node].push_back(other);
-                }
-            }
-        }
-        for (const NodeId node : members) {
-            Daemon& each = *daemons.at(node);
-            each.ring = ring;
-            each.cpg_door.on_vouching(false, each.out);
-            const Configuration transitional{
-                Configuration::Kind::kTransitional, ring, along[node], {}, {}};
-            const Configuration regular{Configuration::Kind::kRegular, ring, members, {}, {}};
-            for (const auto& change : {transitional, regular}) {
-                for (auto* service : each.services()) {
-                    service->on_configuration(change, each.out);
-                }
-            }
-            for (auto* service : each.services()) {
-                service->sync_begin(ring, along[node], members, each.out);
-            }
-        }
+        new_ring(members, [this](NodeId node, const auto&... both) { at(node).begin(both...); });
         for (std::size_t turn = 0; turn < 3; ++turn) {
             for (const NodeId node : members) {
-                static_cast<void>(
-                    daemons.at(node)->services()[turn]->sync_step(daemons.at(node)->out));
+                static_cast<void>(at(node).services()[turn]->sync_step(at(node).out));
             }
             settle(members);
             for (const NodeId node : members) {
-                daemons.at(node)->services()[turn]->sync_activate(daemons.at(node)->out);
+                at(node).services()[turn]->sync_activate(at(node).out);
             }
         }
         for (const NodeId node : members) {
-            for (auto* service : daemons.at(node)->services()) {
-                service->on_sync_complete(daemons.at(node)->out);
+            for (auto* service : at(node).services()) {
+                service->on_sync_complete(at(node).out);
             }
-            daemons.at(node)->cpg_door.on_vouching(true, daemons.at(node)->out);
+            at(node).cpg_door.on_vouching(true, at(node).out);
         }
         settle(members);
     }
 
-    // Everything sent is delivered to `members`, in one order. True when there was anything.
-    bool settle(const Nodes& members) {
-        bool any = false;
-        for (bool more = true; more;) {
-            more = false;
-            for (const NodeId sender : members) {
-                for (const auto& message : std::exchange(daemons.at(sender)->out.sent, {})) {
-                    deliver(sender, message, members);
-                    more = any = true;
-                }
-            }
-        }
-        return any;
-    }
-
-    totem::FramePool pool;
-    std::map<NodeId, std::unique_ptr<Daemon>> daemons;
     Nodes all;
     std::uint32_t next_connection = 1;
-
-  private:
-    void deliver(NodeId sender, const doors_test::Sent& message, const Nodes& members) {
-        const auto frame = pool.copy(message.bytes);
-        for (const NodeId node : members) {
-            for (auto* service : daemons.at(node)->services()) {
-                if (service->id() == message.service) {
-                    service->on_message(sender, message.function, frame, daemons.at(node)->out);
-                }
-            }
-        }
-    }
-
-    std::uint64_t next_ring_ = 0;
 };
 
 // The doors of one client process: does what its machine asks for, hands it what the daemon says.
@@ -155,7 +116,7 @@ class Doors {
             action();
             any = true;
         }
-        auto& messages = ring_.daemons.at(daemon_)->out.clients;
+        auto& messages = daemon().out.clients;
         for (std::size_t at = 0; at < messages.size();) {
             const Door* door = find(messages[at].connection);
             if (door == nullptr) {
@@ -192,7 +153,7 @@ class Doors {
     std::map<Door, ConnectionId> connections_;
     std::vector<std::function<void()>> todo_;
 
-    Daemon& daemon() { return *ring_.daemons.at(daemon_); }
+    Daemon& daemon() { return ring_.at(daemon_); }
     const Door* find(ConnectionId connection) const {
         for (const auto& [door, id] : connections_) {
             if (id == connection) {

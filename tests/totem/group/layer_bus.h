@@ -15,6 +15,8 @@
 #include <utility>
 #include <vector>
 
+#include <gtest/gtest.h>
+
 #include "totem/core/codec.h"
 #include "totem/group/group_layer.h"
 

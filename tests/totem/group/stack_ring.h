@@ -92,6 +92,7 @@ class StackRing {
     }
 
     std::function<void(Member&)> after_step;
+    std::function<void(const std::vector<std::byte>&)> on_send;
     std::function<bool(std::uint32_t from, std::uint32_t to)> drops;
 
   private:
@@ -131,6 +132,9 @@ class StackRing {
                                      datagram.head.begin() + datagram.head_size);
         const auto body = datagram.body.bytes();
         bytes.insert(bytes.end(), body.begin(), body.end());
+        if (on_send) {
+            on_send(bytes);
+        }
         for (auto& to : members_) {
             const bool meant =
                 datagram.to == totem::kNoNode ? to->id != from.id : to->id == datagram.to;
