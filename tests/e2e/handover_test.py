@@ -17,6 +17,11 @@ HALT = """#!/bin/sh
 [ ! -e /root/halt ] || case "${0##*/} $*" in $(cat /root/halt)) mv /root/halt /root/halted; sleep infinity;; esac
 exec /usr/bin/${0##*/} "$@"
 """
+# In place of cfsd.
+NO_CONVERSION = """#!/bin/sh
+case $1 in --*-pmxcfs) exit 1;; esac
+exec /root/cfsd "$@"
+"""
 OLD, NEW, HELD = "the old daemon", "the new daemon", "no ring daemon"
 # What a node is about to do, and what it boots with if its power fails then.
 STEPS = (("systemctl stop pve-ha-crm", OLD),
@@ -187,6 +192,31 @@ class Handover(move_cluster.MoveTest):
             self.move("quorate-move to-" + then)
             for node in lab.nodes():
                 self.assertEqual((self.daemon(node), self.writes(node), self.ha_runs(node)), (then, True, True))
+            self.assert_nothing_is_left()
+
+    def test_a_conversion_that_fails_at_the_boot_serves_no_old_files(self):
+        lab = self.begin(1)
+        lab.shell(1, "systemctl disable --now pve-ha-lrm pve-ha-crm")
+        for to, then in ("cfsd", "pmxcfs"), ("cfsd", "cfsd"), ("pmxcfs", "cfsd"), ("pmxcfs", "pmxcfs"):
+            if to == "pmxcfs":
+                lab.write(1, "/etc/pve/latest", then)
+            command = self.halt(1, "systemctl stop {old}", to)
+            lab.shell(1, "cp -a /usr/sbin/cfsd /root/cfsd")
+            lab.write(1, "/root/failing", NO_CONVERSION, "755")
+            lab.shell(1, "mv /root/failing /usr/sbin/cfsd")
+            lab.booted[1].switch_off()
+            self.end_of(command)
+            self.switch_on(1)
+            lab.wait_unit(1, "pve-cluster", "failed")
+            self.assertNotEqual(lab.attempt(1, "mountpoint", "/etc/pve")[0], 0)
+            self.assertIn("go back with: quorate-move to-" + OTHER[to], lab.daemon_log(1, "pve-cluster"))
+            lab.shell(1, "mv /root/cfsd /usr/sbin/cfsd")
+            if then == to:
+                lab.shell(1, "systemctl reset-failed pve-cluster; systemctl start pve-cluster")
+            self.move("quorate-move to-" + then)
+            self.assertEqual((self.daemon(1), self.writes(1)), (then, True))
+            name, text = ("latest", then) if to == "pmxcfs" else ("storage.cfg", "dir: local")
+            self.assertEqual(lab.shell(1, "cat /etc/pve/" + name), text)
             self.assert_nothing_is_left()
 
     def test_the_stored_command_is_advised_on_its_node(self):

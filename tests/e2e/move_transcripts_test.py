@@ -134,6 +134,14 @@ class Transcripts(unittest.TestCase):
         saved = re.search("They are now in /(var/lib/pve-cluster/backup/stray-files-.*)", said)[1]
         self.assertEqual((self.lab.roots["node1"] / saved / "ha/resources.cfg").read_text(), "vm: 100\n")
 
+    def test_a_repeat_masks_cfsd_if_the_first_run_has_only_enabled_pmxcfs(self):
+        self.back(count=1)
+        self.lab.keep_pmxcfs()
+        mask = self.lab.roots["node1"] / "etc/systemd/system/cfsd.service"
+        mask.unlink()
+        self.assertIn("=> exit status 0", self.lab.run("quorate-move to-pmxcfs"))
+        self.assertEqual(mask.readlink(), pathlib.Path("/dev/null"))
+
     def test_rollback(self):
         self.fail_each_call("The new totemd gets no link", lambda: self.install("quorate 1+linkless", count=1),
                             after="systemctl start corosync")

@@ -33,18 +33,17 @@ hold_next_boot() {
 # Whether the node has booted with its hold, and so has no ring daemon.
 is_held_back() { [[ -e $state/hold && ! -e $same_boot ]]; }
 
+# The notes of the units let a repeat start what has failed to.
 release_hold() {
     if is_held_back; then
         echo "starting the ring daemon"
-        forget hold && systemctl start corosync || return
+        note stopped.corosync || return
         # At the boot, the quorum device has given up for lack of a ring daemon.
-        if systemctl --quiet is-enabled corosync-qdevice 2>/dev/null; then
-            systemctl reset-failed corosync-qdevice
-            systemctl start corosync-qdevice
+        if [[ $(option model) ]] && systemctl --quiet is-enabled corosync-qdevice 2>/dev/null; then
+            note stopped.corosync-qdevice || return
         fi
-    else
-        forget hold
     fi
+    forget hold && start_units corosync corosync-qdevice
 }
 
 # The daemon whose database has this node's current files.
@@ -71,16 +70,21 @@ boot_into() { # boot_into pmxcfs|cfsd
     fi
 }
 
-# If the node boots before the conversion of its database is done, the new daemon's unit makes up for that, once.
+# If the node boots before the conversion of its database is done, the new daemon's unit makes up for that. It does not
+# start until that has succeeded, since it would serve old files. The old daemon's unit has the same drop-in, and starts.
 # A node that is held back keeps its hold until all nodes have changed, since its files may be old.
 commit_to() { # commit_to pmxcfs|cfsd [ARGUMENT...]: the arguments are those of its conversion
-    write_drop_in pve-cluster '[Service]' \
-        "ExecStartPre=-/bin/sh -c 'test ! -e $state/convert || exec bash $state/convert'" &&
+    local unit=cfsd old=pmxcfs refusal
+    [[ $1 == cfsd ]] || unit=pve-cluster old=cfsd
+    refusal="$1 does not start, since the files of $old could not be converted. Fix that and run"
+    refusal+=" systemctl start pve-cluster, or go back with: quorate-move to-$old"
+    local is_done="test %N != $unit || test ! -e $state/convert || bash $state/convert"
+    write_drop_in pve-cluster '[Service]' "ExecStartPre=/bin/sh -c '$is_done || { echo $refusal >&2; exit 1; }'" &&
         note convert "$(
             declare -p PATH state
             declare -f "convert_for_$1" note forget save_own_files clear_mount_point has_stray_files unlock_mount_point
-            echo "convert_for_$*; forget convert"
-        )" && boot_into "$1" && { is_held_back || release_hold; }
+            echo "convert_for_$* && forget convert"
+        )" && boot_into "$1" && { is_held_back || forget hold; }
 }
 
 # The other nodes may have changed, so a node that has failed to takes its hold again. If its disk takes no change,
