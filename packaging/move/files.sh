@@ -15,10 +15,11 @@ check_files() {
     done
 }
 
+# An interrupted handover may have left a node without either daemon. The repeat starts one.
 check_pve_cluster_runs() {
     local which
     for which in "${nodes[@]}"; do
-        [[ ! ${fact[$which.proxmox]-} || ${fact[$which.files]-} ]] ||
+        [[ ! ${fact[$which.proxmox]-} || ${fact[$which.files]-} || ${fact[$which.undecided]-} ]] ||
             problem "$which: pve-cluster is stopped. With cfsd that counts as a missing vote. Run there: systemctl start pve-cluster"
     done
 }

@@ -89,7 +89,15 @@ take_turn() { # take_turn TARGET NAME SOUNDNESS HA
 # The note names the command that starts HA again.
 forget_command() { compgen -G "$state/stopped.pve-ha-*" >/dev/null || forget command; }
 
+remove_directories_of_killed_runs() {
+    local old
+    for old in {/run,/var/cache}/quorate-move.+([0-9]); do
+        [[ -d /proc/${old##*.} ]] || rm -rf "$old"
+    done
+}
+
 forget_move() {
+    remove_directories_of_killed_runs # the repeat may run on another node
     remove_drop_ins && rm -rf "${state:?}"/{*.deb,usr,switching} "$same_boot" && forget_command &&
         { rmdir "$state" 2>/dev/null || true; }
 }
