@@ -185,7 +185,7 @@ run_step() {
     {
         definitions
         echo "{ $(printf '%q ' "${@:2}") </dev/null 2>&1 | { tee -p -a $log 2>/dev/null || true; }; }" # its disk may be full
-    } | run_on "$1" "exec setsid -w env --default-signal flock -o $step_lock bash" 2>&1 | while IFS= read -r line; do
+    } 2>/dev/null | run_on "$1" "exec setsid -w env --default-signal flock -o $step_lock bash" 2>&1 | while IFS= read -r line; do
         echo "$1: $line" 2>/dev/null || true # the terminal may be gone
     done
 }

@@ -52,7 +52,7 @@ stop_ha_everywhere() {
     ha_is_stopped=yes
     everywhere step stop_unit pve-ha-lrm && everywhere step stop_unit pve-ha-crm && return
     local stuck=${failed[*]}
-    start_ha_everywhere
+    ! everywhere step start_ha || ha_is_stopped=no
     die "HA does not stop on $stuck, so nothing was moved."
 }
 

@@ -215,6 +215,12 @@ class Transcripts(unittest.TestCase):
                   event="! lab_at 'node2$ dpkg' || { lab_switch_off node2; lab_kill_step; }")
         self.compare()
 
+    def test_a_node_that_goes_off_while_ha_stops_is_named_as_the_cause(self):
+        self.beside_pmxcfs()
+        said = self.lab.run("quorate-move to-cfsd", event="! lab_at 'node2$ systemctl stop pve-ha-crm' || "
+                                                          "{ lab_switch_off node2; lab_kill_step; }")
+        self.assertIn("quorate-move: HA does not stop on node2, so nothing was moved.", said)
+
     def test_a_node_reboots_in_the_handover(self):
         self.beside_pmxcfs(count=3, device=False)
         self.play("node2 would still boot into pmxcfs", "quorate-move to-cfsd",
