@@ -132,13 +132,13 @@ check_default_encryption() {
     done
 }
 
-# cfsd is read-only beside an older release, and cannot recognise one that runs on corosync.
+# cfsd is read-only beside an older release.
 check_releases() {
     local node
     for node in "${nodes[@]}"; do
-        [[ ${fact[$node.package]-} != quorate* ]] || printf '%s\n' 0.12.0 "${fact[$node.version]}" | sort -VC ||
+        [[ ${fact[$node.package]-} != quorate* ]] || printf '%s\n' 0.13.0 "${fact[$node.version]}" | sort -VC ||
             problem "$node has ${fact[$node.package]} ${fact[$node.version]}, which is too old. First upgrade every node" \
-                "to 0.12.0."
+                "to 0.13.0."
     done
 }
 

@@ -170,7 +170,7 @@ Problems address_problems(Context& context, const NewNode& node) {
     return problems;
 }
 
-bool is_too_old(const std::string& release) { return ::strverscmp(release.c_str(), "0.12.0") < 0; }
+bool is_too_old(const std::string& release) { return ::strverscmp(release.c_str(), "0.13.0") < 0; }
 
 bool can_join_through(const std::string& own, const std::string& member) {
     const std::size_t start = own.find('.') + 1;
@@ -184,7 +184,7 @@ Problems cluster_problems(const ClusterInfo& cluster, const std::string& member)
     Problems problems;
     if (is_too_old(cluster.release)) {
         problems.push_back(member + " has Quorate " + cluster.release +
-                           ", which is too old. First upgrade every node of the cluster to 0.12.0");
+                           ", which is too old. First upgrade every node of the cluster to 0.13.0");
     } else if (!can_join_through(release_of_pvecm(), cluster.release)) {
         problems.push_back("this node has Quorate " + release_of_pvecm() + " and " + member +
                            " has " + cluster.release + ". Install the same release on both");

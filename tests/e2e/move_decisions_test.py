@@ -122,16 +122,25 @@ class Decisions(unittest.TestCase):
         for check in "ask_apt q.deb quorate", 'new_totemd_runs; echo "${problems[*]}"':
             self.assertRegex(self.shell(node + check), r": Depends: libfmt9 but it is not installable\. .*\+deb13")
 
-    def test_a_cluster_older_than_0_12_0_is_refused(self):
-        for package, version, refused in (("quorate", "0.11.0+deb12", True), ("quorate-totemd", "0.9.0", True),
-                                          ("quorate", "0.12.0", False), ("quorate", "0.12.0+deb13", False),
+    def test_a_cluster_older_than_0_13_0_is_refused(self):
+        for package, version, refused in (("quorate", "0.12.0+deb12", True), ("quorate-totemd", "0.9.0", True),
+                                          ("quorate", "0.13.0", False), ("quorate", "0.13.0+deb13", False),
                                           ("quorate", "1.0.0", False), ("corosync", "0.1", False), ("", "", False)):
             said = self.shell("""nodes=(n1 n2); fact[n1.package]=quorate fact[n1.version]=0.13.0 target= version=
                 fact[n2.package]=%s fact[n2.version]=%s
                 for name in ask_nodes check_configurations check_pve_cluster_runs; do eval "$name() { true; }"; done
                 check_package; report""" % (package, version))
             self.assertEqual(said.splitlines()[:1], ["Problem: n2 has %s %s, which is too old. First upgrade every "
-                                                     "node to 0.12.0." % (package, version)] * refused)
+                                                     "node to 0.13.0." % (package, version)] * refused)
+
+    def test_the_package_refuses_to_replace_an_older_release_in_a_cluster(self):
+        for version, in_cluster, refused in (("0.12.0+deb12", True, True), ("0.9.0", True, True),
+                                             ("0.12.0+deb12", False, False), ("0.13.0+deb12", True, False)):
+            said = self.shell(""". packaging/debian/functions; DPKG_ROOT=$1
+                rm -rf $1/etc; mkdir -p $1/etc/corosync; touch $1/etc/corosync/%s
+                refuse_old_cluster %s 2>&1; echo $?""" % ("corosync.conf" if in_cluster else "authkey", version))
+            self.assertEqual(said.splitlines(), ["This node has Quorate %s, which is too old. First upgrade every node "
+                                                 "of the cluster to 0.13.0." % version, "1"] if refused else ["0"])
 
     def test_the_order_of_logins(self):
         order = ["192.0.2.2", "n2", "10.0.0.2", "10.1.0.2"]

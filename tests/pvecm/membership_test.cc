@@ -53,7 +53,7 @@ TEST(JoinChecks, AnotherReleaseAndAWrongClockAreNamed) {
     ASSERT_EQ(problems.size(), 2U);
     EXPECT_EQ(problems[0],
               "uno has Quorate 0.0.1, which is too old. First upgrade every node of the cluster to "
-              "0.12.0");
+              "0.13.0");
     EXPECT_EQ(problems[1], "this node's clock is 60 s behind that of uno. Synchronise the clocks");
 }
 
@@ -64,8 +64,8 @@ TEST(JoinChecks, ANodeJoinsThroughItsOwnReleaseOrTheOneBefore) {
     for (const char* member : {"0.15.0", "0.14.1", "0.12.0", "0.130.0", "1.13.0", "0.13", ""}) {
         EXPECT_FALSE(membership::can_join_through("0.14.0", member)) << member;
     }
-    EXPECT_TRUE(membership::can_join_through("0.13.0", "0.12.0"));
-    EXPECT_FALSE(membership::can_join_through("0.12.0", "0.11.0"));
+    EXPECT_FALSE(membership::can_join_through("0.13.0", "0.12.0"));
+    EXPECT_TRUE(membership::is_too_old("0.12.0") && !membership::is_too_old("0.13.0"));
     EXPECT_TRUE(membership::is_too_old("0.9.0") && !membership::is_too_old("0.100.0"));
     EXPECT_FALSE(membership::can_join_through("1.0.0", "1.1.0"));
 }
