@@ -99,7 +99,7 @@ std::optional<Failure> Daemon::open_ring_id() {
         return Failure{stored.error(), kExitRingId};
     }
     memo_ = std::make_unique<RingNumberMemo>(command_line_.ring_number_path(self));
-    // 0.12.0 leaves that file too, so an upgrade is not taken for a boot.
+    // 0.13.0 leaves that file too, so an upgrade is not taken for a boot.
     if (memo_->numbers().used == 0) {
         rejoin_.on_boot();
     }

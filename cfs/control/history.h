@@ -16,7 +16,7 @@ namespace cfs::control {
 inline constexpr std::string_view kHistoryList = "history-list";
 // node, path, filter.since, offset -> data (a HistoryPage), next
 // For each file that may have changed since then in a way that kHistoryList does not tell, its
-// inexact version. Release 0.12.0 does not know this request.
+// inexact version.
 inline constexpr std::string_view kHistoryGaps = "history-gaps";
 // node, path, version, offset -> data, next
 inline constexpr std::string_view kHistoryRead = "history-read";

@@ -94,9 +94,9 @@ struct State {
     std::string rule{};       // its name; empty: there is none
     std::string rule_text{};  // its reason, for people
     std::uint32_t kept = 0;   // a node of the side that it kept; 0 in a conflict
-    // As in cfs::Status. Release 0.12.0 sends neither.
-    Nodes slow_disks{};
-    bool backlogs_count = true;
+    Nodes slow_disks{};       // as in cfs::Status
+    // Never true. The pvecm of 0.13.0 would take a cfsd that leaves it out for an older one.
+    bool backlogs_count = false;
     bool holds_readers = false;  // it has just started, and its mount answers once it has caught up
 };
 
@@ -120,7 +120,7 @@ inline constexpr std::string_view kList = "list";        // node, set, offset ->
 inline constexpr std::string_view kRead = "read";        // node, set, path, offset -> data, next
 inline constexpr std::string_view kDismiss = "dismiss";  // node, set
 
-// Which versions a request of history.h wants. Release 0.12.0 ignores it.
+// Which versions a request of history.h wants.
 struct HistoryFilter {
     std::uint64_t since = 0;  // seconds since 1970, like the next; both are included
     std::uint64_t until = 0;  // 0: no limit

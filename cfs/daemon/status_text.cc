@@ -79,8 +79,8 @@ std::string text_of(const Notice& notice, const Words& words) {
             return who + " uses a newer protocol version: this node is read-only";
         case Kind::kOlderRelease:
             return who +
-                   " runs a release older than 0.12.0: this node is read-only. Upgrade that node "
-                   "to 0.12.0 first";
+                   " runs a release older than 0.13.0: this node is read-only. Upgrade that node "
+                   "to 0.13.0 first";
         case Kind::kMalformed:
             return std::format("{} sent {} messages that cannot be read", who, notice.number);
         case Kind::kDiskFull:

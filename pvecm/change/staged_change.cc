@@ -45,7 +45,7 @@ std::optional<std::string> why_lock_is_futile(const Context& context) {
 
 }  // namespace
 
-// 0.12.0 takes the same lock.
+// 0.13.0 takes the same lock.
 ClusterLock::Place change_lock(const Context& context) {
     return {Cfsd(context).mount(), "nodelist", context.lock_path + ".nodelist", context.var_lib};
 }

@@ -65,25 +65,15 @@ nlohmann::ordered_json cluster_json(Context& context) {
     return json;
 }
 
-constexpr const char* kFromMemory =
-    "While disks are slow, a power cut can take acknowledged writes, until all nodes run a cfsd "
-    "later than 0.12.0.\n";
-
-bool acknowledges_from_memory(const FilesStatus& files) {
-    return files.follows_quorum && files.not_following.empty() && files.backlogs_count;
-}
-
 // As this node's cfsd has the setting. Empty if none has answered, or an older one.
 std::string follow_quorum_text(const FilesStatus& files) {
     const std::string unused =
         files.not_following.empty()
             ? ""
             : "; not in use, since it is off on " + names_of(files, files.not_following);
-    const char* const unsafe = acknowledges_from_memory(files) ? kFromMemory : "";
     return files.follows_why.empty()
                ? ""
-               : '\n' + follow_quorum_line(files.follows_quorum, files.follows_why + unused) +
-                     unsafe;
+               : '\n' + follow_quorum_line(files.follows_quorum, files.follows_why + unused);
 }
 
 int run_watch(Context& context, const Values& values) {
@@ -141,7 +131,7 @@ int run_status(Context& context, const Values& values) {
             json["files"]["follow_quorum"] = {{"on", files.follows_quorum},
                                               {"why", files.follows_why},
                                               {"off_on", files.not_following}};
-            json["files"]["backlogs_count_as_disks"] = acknowledges_from_memory(files);
+            json["files"]["backlogs_count_as_disks"] = false;  // scripts for 0.13.0 read it
         }
         context.out << json_output(json);
     } else {

@@ -39,8 +39,7 @@ class FileHistory {
     // returns false. The result says why the node records no changes now, and is empty if it does.
     [[nodiscard]] Result<std::string> visit(
         const std::string& path, const std::function<bool(const FileVersion&)>& visit) const;
-    // The same, after a short wait for authors that are on their way. `filter` only saves time,
-    // since a node with release 0.12.0 ignores it.
+    // The same, after a short wait for authors that are on their way. `filter` only saves time.
     [[nodiscard]] Result<std::string> search(
         const std::string& path, const cfs::control::HistoryFilter& filter,
         const std::function<bool(const FileVersion&)>& visit) const;

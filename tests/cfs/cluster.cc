@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cfs/core/replica/messages.h"
 #include "tests/mutants/mutant.h"
 #include "totem/core/hash.h"
 
@@ -260,6 +261,13 @@ void Cluster::send(Node& node) {
     event.sender = {node.id, node.starts};
     event.bytes = std::move(node.outbox.front());
     node.outbox.pop_front();
+    if (options.older.contains(raw(node.id))) {
+        auto message = decode_message(event.bytes);
+        if (Hello* const hello = std::get_if<Hello>(&*message)) {
+            hello->announced = Format{11};
+            event.bytes = encode(*message);
+        }
+    }
     if (node.joined) {
         node.ring->log.push_back(std::move(event));
         multicasts += 1;

@@ -32,6 +32,7 @@ struct ClusterOptions {
     bool overrides = false;       // histories may diverge, so one position may have two states
     bool own_votes = false;       // a ring is also quorate by the lowered votes of one of its nodes
     std::set<std::uint32_t> unvouched{};  // nodes on corosync
+    std::set<std::uint32_t> older{};      // their Hellos announce format 11, like those of 0.12.0
 };
 
 class Cluster {

@@ -49,7 +49,6 @@ std::vector<Message> one_of_each(const std::vector<std::byte>& payload) {
     return {
         hello,
         detailed,
-        cfs::HelloCopy{cfs::ViewName{7}, 2, 9, payload},
         proposal,
         cfs::Propose{cfs::StageName{7}, 8, point(3, 4), cfs::testing::equal_votes({1, 2}), {}},
         cfs::Propose{cfs::StageName{7}, 8, point(3, 4), cfs::testing::equal_votes({1, 2}), votes},
@@ -91,6 +90,7 @@ TEST(Messages, AreRefusedWithTheReason) {
     EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{8}; }), DecodeError::kNewerFormat);
     EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{6}; }), DecodeError::kUnknownFormat);
     EXPECT_EQ(refused([](auto& b) { b[0] = std::byte{0}; }), DecodeError::kUnknownFormat);
+    EXPECT_EQ(refused([](auto& b) { b[1] = std::byte{1}; }), DecodeError::kUnknownFormat);
     EXPECT_EQ(refused([](auto& b) { b[1] = std::byte{0}; }), DecodeError::kUnknownKind);
     EXPECT_EQ(refused([](auto& b) { b[1] = std::byte{99}; }), DecodeError::kUnknownKind);
     EXPECT_EQ(refused([](auto& b) { b[2] = std::byte{1}; }), DecodeError::kBadFlag);

@@ -1,29 +1,27 @@
-// Replicas beside 0.12.0, and beside the releases that are too old.
+// Replicas beside releases that are too old, and what 0.13.0 needs of them.
 #include "cfs/core/replica/messages.h"
+#include "tests/cfs/replica.h"
 #include "tests/cfs/site.h"
 
 namespace cfs::testing::other_releases {
 
-constexpr Format kOf011{10};
+// How a Hello of kind 1 begins: format, kind, view, round, and claims that announce format 8.
+const std::vector<std::byte> kHelloOfKind1 =
+    bytes_of(std::string("\7\1\0\0viewname\0\0\0\0\0\10SMIALC", 24));
 
-void restart_as(Site& site, std::uint32_t id, Format format) {
-    site.replica_options.highest_format = format;
+void restart_as_older(Site& site, std::uint32_t id) {
+    site.options.older = {id};
     site.restart(id);
 }
 
-void say(Site& site, std::uint32_t id, const Message& message) {
+void say(Site& site, std::uint32_t id, const std::vector<std::byte>& bytes) {
     const auto& node = site.node(id);
-    node.ring->log.push_back({std::nullopt, false, {node.id, node.starts}, encode(message)});
-}
-
-HelloCopy copy_of(const Hello& hello, Format announced) {
-    return {hello.view, hello.round,
-            0x434C'4149'4D53'0000 | static_cast<std::uint64_t>(announced) << 8U};
+    node.ring->log.push_back({std::nullopt, false, {node.id, node.starts}, bytes});
 }
 
 TEST(OlderRelease, MakesTheOthersReadOnlyUntilItIsUpgraded) {
     Site site;
-    restart_as(site, 3, kOf011);
+    restart_as_older(site, 3);
     for (const std::uint32_t id : {1U, 2U}) {
         EXPECT_EQ(site.status(id).obstacle, Obstacle::kOlder);
         EXPECT_EQ(site.status(id).waiting_for, std::vector{NodeId{3}});
@@ -34,7 +32,8 @@ TEST(OlderRelease, MakesTheOthersReadOnlyUntilItIsUpgraded) {
     site.cut({{1, 2, 3}});
     EXPECT_EQ(site.status(1).obstacle, Obstacle::kOlder);
     site.node(3).paused = false;
-    restart_as(site, 3, Format::k11);
+    site.options.older.clear();
+    site.restart(3);
     EXPECT_TRUE(site.writes(1, "a") && site.all_have("a"));
 }
 
@@ -43,7 +42,7 @@ TEST(OlderRelease, DoesNotGoOnAloneWithFilesFollowQuorum) {
     for (const std::uint32_t older : {1U, 3U}) {
         Site site;
         site.follow_quorum();
-        restart_as(site, older, kOf011);
+        restart_as_older(site, older);
         site.run(60s);
         for (const std::uint32_t id : site.options.nodes) {
             EXPECT_NE(site.status(id).obstacle, Obstacle::kNone) << older << id;
@@ -55,34 +54,50 @@ TEST(OlderRelease, DoesNotGoOnAloneWithFilesFollowQuorum) {
 }
 
 TEST(OlderRelease, IsKnownByAHelloInFormat7Alone) {
-    for (const HelloCopy& copy : {HelloCopy{}, copy_of({}, Format{}), copy_of({}, kOf011)}) {
-        Site site;
-        say(site, 3, copy);
-        site.run(1ms);
-        EXPECT_TRUE(site.told(1, Notice::Kind::kOlderRelease));
-    }
+    Site site;
+    site.node(3).paused = true;
+    site.cut({{1, 2, 3}});
+    say(site, 3, kHelloOfKind1);
+    site.run(1ms);
+    EXPECT_TRUE(site.told(1, Notice::Kind::kOlderRelease));
 }
 
-TEST(LastRelease, AWrappedHelloCountsAtItsCopy) {
+// Its later Hellos look like those of this release.
+TEST(OlderRelease, OnCorosyncIsKnownByItsWrappedHello) {
     Site site;
-    Hello hello;
+    site.options.unvouched = {3};
+    site.restart(3);
+    const auto wrapped = encode(Message{Hello{}});
+    say(site, 3, encode(Message{Operate{EpochName{}, {wrapped}}}));
+    say(site, 3, kHelloOfKind1);
+    site.run(2s);
+    site.cut({{1, 2, 3}});
+    EXPECT_EQ(site.status(1).obstacle, Obstacle::kOlder);
+    EXPECT_FALSE(site.told(1, Notice::Kind::kMalformed));
+    site.restart(3);
+    EXPECT_TRUE(site.writes(1, "a") && site.all_have("a"));
+}
+
+// Otherwise 0.13.0 would take it for 0.12.0, and acknowledge writes from memory.
+TEST(LastRelease, LearnsBeforeEachHelloOnCorosyncThatFormat12IsRead) {
+    Site site;
+    site.options.unvouched = {3};
+    site.restart(3);
+    site.cut({{1, 2, 3}});
+    const std::array twelve{std::byte{12}};
+    std::vector<std::byte> before;
+    int hellos = 0;
     for (const Cluster::Event& event : site.node(3).ring->log) {
-        const auto message = decode_message(event.bytes);
-        if (message && std::holds_alternative<Hello>(*message) && raw(event.sender.node) == 3) {
-            hello = std::get<Hello>(*message);
+        if (event.view || raw(event.sender.node) != 3) {
+            continue;
         }
+        if (std::holds_alternative<Hello>(*decode_message(event.bytes))) {
+            EXPECT_EQ(before, encode(Message{Operate{EpochName{2}, {twelve}}}));
+            hellos += 1;
+        }
+        before = event.bytes;
     }
-    const std::uint64_t epoch = site.status(1).epoch;
-    say(site, 3, copy_of(hello, Format::k11));  // its envelope was missed
-    hello.round += 1;
-    const auto wrapped = encode(Message{hello});
-    say(site, 3, Operate{EpochName{}, {wrapped}});
-    site.run(1s);
-    EXPECT_EQ(site.status(1).epoch, epoch);
-    say(site, 3, copy_of(hello, Format::k11));
-    site.run(1s);
-    EXPECT_GT(site.status(1).epoch, epoch);
-    EXPECT_TRUE(site.all_have("shared") && !site.told(1, Notice::Kind::kOlderRelease));
+    EXPECT_GT(hellos, 0);
 }
 
 }  // namespace cfs::testing::other_releases

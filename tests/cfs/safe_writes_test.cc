@@ -224,18 +224,6 @@ TEST(SafeWrites, WritesWaitOnCorosyncToo) {
     site.stall({1, 2, 3});
     EXPECT_FALSE(site.writes(2, "guest"));
     EXPECT_TRUE(site.all_have("guest"));
-    EXPECT_FALSE(site.status(1).backlogs_count || site.status(2).backlogs_count);
-}
-
-TEST(SafeWrites, BesideAnOlderReleaseBacklogsCountAndTheStatusSaysSo) {
-    Proxmox site;
-    site.replica_options.highest_format = cfs::Format::k11;
-    site.restart(3);
-    site.stall({1, 2, 3});
-    EXPECT_TRUE(site.succeeds(site.create(1, "guest")));
-    EXPECT_TRUE(site.status(1).backlogs_count);
-    site.cut({{1, 2}, {3}});
-    EXPECT_FALSE(site.succeeds(site.create(1, "another")) || site.status(1).backlogs_count);
 }
 
 }  // namespace safe_writes_test

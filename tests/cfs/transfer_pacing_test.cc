@@ -27,8 +27,7 @@ Replica with_backlog() {
 }
 
 struct PacedTransfer {
-    PacedTransfer()
-        : pacer(TransferReceiver({kAsker, Life{5}, kTakesPieces | 1U}, kDonor, own.snapshot())) {}
+    PacedTransfer() : pacer(TransferReceiver({kAsker, Life{5}, 1}, kDonor, own.snapshot())) {}
 
     // One round trip: each request that is due, and its reply.
     void exchange() {

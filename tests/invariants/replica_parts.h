@@ -131,7 +131,7 @@ struct Parts {
     AutomaticOverride automatic{context, group, storage, exchange};
     Proposer proposer{context, group, storage, exchange, automatic};
     Acceptor acceptor{context, group, storage, exchange, catch_up};
-    Ordering ordering{context, storage, publisher, callers, catch_up, exchange.formats()};
+    Ordering ordering{context, storage, publisher, callers, catch_up};
     StepInvariants invariants{{&epoch, &group, &exchange, &proposer, &storage, &publisher, &durable,
                                &callers, &acceptor, &ordering, &automatic}};
 };

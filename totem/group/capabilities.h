@@ -32,12 +32,10 @@ inline constexpr std::uint64_t kFeatureRiders = 2;
 inline constexpr std::uint64_t kFeatureBoundVotes = 4;
 // The node's release knows sleepers (reconfig/change/sleep.h).
 inline constexpr std::uint64_t kFeatureSleep = 8;
-// It follows the quarantine that another node reports. Only 0.12.0 asks for this bit.
-inline constexpr std::uint64_t kFeatureFollowsQuarantine = 16;
+// Bit 16 is taken: releases up to 0.13.0 announce it.
 // All features that this release knows.
-inline constexpr std::uint64_t kOwnFeatures = kFeatureLinkLayer | kFeatureRiders |
-                                              kFeatureBoundVotes | kFeatureSleep |
-                                              kFeatureFollowsQuarantine;
+inline constexpr std::uint64_t kOwnFeatures =
+    kFeatureLinkLayer | kFeatureRiders | kFeatureBoundVotes | kFeatureSleep;
 
 inline constexpr std::size_t kCapabilitiesBodyBytes = 16;
 [[nodiscard]] std::array<std::byte, kCapabilitiesBodyBytes> encode_capabilities(

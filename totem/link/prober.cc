@@ -119,7 +119,6 @@ void Prober::send_heartbeats(Instant now, Peer& peer, bool in_round, std::vector
         heartbeat.sequence = sequence_;
         heartbeat.urgent = in_round && urgent_;
         heartbeat.beacons = settings_->config.multicast;
-        heartbeat.knet_links = settings_->config.knet;
         heartbeat.contact = table_->report(now, peer.node());
         heartbeat.lease = leases_->report(now, peer.node());
         if (in_round && peer.reachable() && !peer.by_pings()) {

@@ -37,12 +37,11 @@ struct Announcement {
     bool starting = false;
     std::vector<Sighting> sightings{};
     std::vector<Incidents::Sent> sent{};
-    bool takes_over = true;  // 0.12.0 takes no offers without it
     Handovers::Offers undelivered{};
 };
 
 // NOLINTBEGIN: the library's macros
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Announcement, starting, sightings, sent, takes_over,
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Announcement, starting, sightings, sent,
                                                 undelivered)
 // NOLINTEND
 

@@ -103,7 +103,7 @@ bool CatchUp::begin_transfer(const Epoch& epoch) {
     if (!donor) {
         return false;
     }
-    const TransferId id{context_->self(), context_->options().life, kTakesPieces | ++transfers_};
+    const TransferId id{context_->self(), context_->options().life, ++transfers_};
     const auto& records = storage_->state().history().records();
     transfer_.emplace(TransferReceiver(id, *donor, storage_->state().snapshot(),
                                        std::exchange(fetched_, {}),

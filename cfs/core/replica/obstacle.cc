@@ -33,7 +33,7 @@ const char* to_string(Obstacle obstacle) noexcept {
         case Obstacle::kNewer:
             return "a member uses a newer protocol version";
         case Obstacle::kOlder:
-            return "a member runs a release older than 0.12.0";
+            return "a member runs a release older than 0.13.0";
         case Obstacle::kDiskFull:
             return "the disk is full";
         case Obstacle::kStoreFailed:

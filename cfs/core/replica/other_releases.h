@@ -2,6 +2,7 @@
 // owner end the epoch.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,9 +20,10 @@ class OtherReleases {
     // A member that has used this format in this view uses no other. That would be damage.
     void unreadable(NodeId sender, DecodeError error) {
         const bool first = !group_->is_understood(sender);
+        const bool older = std::ranges::contains(group_->older(), sender);
         if (first && error == DecodeError::kNewerFormat) {
             met_newer_format(sender, "a message");
-        } else if (first && error == DecodeError::kUnknownFormat) {
+        } else if ((first || older) && error == DecodeError::kUnknownFormat) {
             met_format(sender, Format{});
         } else {
             context_->malformed(sender, to_string(error));
@@ -32,6 +34,11 @@ class OtherReleases {
         group_->met_newer_format();
         owner_->end_epoch();
         context_->notify(Notice::Kind::kNewerFormat, node, 0, std::move(detail));
+    }
+
+    void met_wrapped_hello(NodeId node) {
+        exchange_->formats().wraps_hello(node);
+        met_format(node, Format{});
     }
 
     // An older member stays one until its process leaves the group.

@@ -52,9 +52,6 @@ struct TransferId {
                                                       const TransferId&) noexcept = default;
 };
 
-// A bit of TransferId::number. Without it, a donor of 0.12.0 would not answer in pieces.
-inline constexpr std::uint64_t kTakesPieces = std::uint64_t{1} << 63U;
-
 struct TransferHead {
     TransferId id;
     NodeId donor = totem::kNoNode;

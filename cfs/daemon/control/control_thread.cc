@@ -298,7 +298,6 @@ control::State ControlThread::state(const Status& status) const {
     state.follows_why = setting.why;
     state.not_following = node_numbers(status.not_following);
     state.slow_disks = node_numbers(status.slow_disks);
-    state.backlogs_count = status.backlogs_count;
     state.alerts = files_.alerts().raised(clock_now());
     state.measures = files_.alerts().measures();
     state.measures.push_back({control::kClockMeasure, "The clock that dates this node's writes.",

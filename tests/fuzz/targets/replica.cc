@@ -106,8 +106,7 @@ Buffers messages() {
     const HistoryReport history{point, Position{2, 3}, epoch, true, lineage, TreeAge{7, 8}};
     const HistoryChoice choice{3, lineage.last_write(), {WriteMark{}}};
     const Buffer payload = buffer_of("payload");
-    return {encode(HelloCopy{ViewName{1}, 2, 0, payload}),
-            encode(Propose{StageName{1}, 8, point, votes, earlier, epoch, lineage}),
+    return {encode(Propose{StageName{1}, 8, point, votes, earlier, epoch, lineage}),
             encode(Hello{ViewName{1}, 2, 3, name_of(votes), earlier, history, choice, false,
                          Claims{.landmarks = {9}}}),
             encode(Hello{.claims = Claims{.details = Claims::Details{4, true, 2}},

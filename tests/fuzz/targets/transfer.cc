@@ -18,7 +18,6 @@ using fuzz::joined;
 using fuzz::split;
 
 constexpr TransferId kId{NodeId{1}, Life{1}, 1};
-constexpr TransferId kPacedId{NodeId{1}, Life{1}, kTakesPieces | 1U};
 constexpr NodeId kDonor{2};
 
 // It has a file that is sent in blocks, and an unfinished large write.
@@ -50,7 +49,7 @@ void ask_donor(Bytes message) {
 // The same messages, to the two ends of a transfer in pieces.
 void run_in_pieces(Bytes input) {
     State own;
-    TransferPacer pacer(TransferReceiver(kPacedId, kDonor, own.snapshot()));
+    TransferPacer pacer(TransferReceiver(kId, kDonor, own.snapshot()));
     TransferReplies replies(donor());
     for (const Buffer& message : split(input)) {
         if (const auto asked = decode_piece_question(message)) {
@@ -73,7 +72,7 @@ void run_in_pieces(Bytes input) {
 // Each request of such a transfer, and its reply.
 Buffer seed_in_pieces() {
     State own;
-    TransferPacer pacer(TransferReceiver(kPacedId, kDonor, own.snapshot()));
+    TransferPacer pacer(TransferReceiver(kId, kDonor, own.snapshot()));
     TransferReplies replies(donor());
     Buffers messages;
     while (!pacer.receiver().done()) {

@@ -33,7 +33,6 @@ std::vector<Message> with_standings() {
     return messages;
 }
 
-// Release 0.12.0 takes it for trailing bytes.
 TEST(RejoinMessages, TellOfALostEditAfterTheContest) {
     Message message = with_standings().at(1);
     const auto older = encode(message);

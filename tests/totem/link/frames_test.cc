@@ -22,7 +22,7 @@ std::string hex(const totem::FrameRef& frame) {
 
 TEST(Frames, AHeartbeatHasTheDocumentedBytes) {
     totem::FramePool pool;
-    totem::link::Heartbeat heartbeat{{NodeId{2}, 3, 4}, 5,  6,  true, false, false, false, 7, 8,
+    totem::link::Heartbeat heartbeat{{NodeId{2}, 3, 4}, 5,  6,  true, false, false, 7, 8,
                                      {0x5C0, true},     {}, {}, {}};
     heartbeat.reports.push_back({LinkId{1}, true, totem::link::Rank::kFaulty,
                                  totem::link::Rank::kGood, totem::link::Fault::kSmallMtu, 9, 0x102,
