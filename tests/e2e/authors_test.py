@@ -167,12 +167,15 @@ class ThreeNodes(AuthorsTest):
         self.check("printf 'o\\033[2J\\nd\\377' >/proc/self/comm; echo 3 >a", "a", author("o\033[2J\nd\ufffd"))
         self.assertRegex(self.pvecm(2, "log", "a", "-limit", "1"), r"a@\d+  \(2 bytes\)  by root, o\\x1b\[2J\\x0ad")
 
-    def a_caller_from_outside_is_unknown(self):
-        """It has no number in the pid namespace of cfsd."""
+    def write_from_outside(self, text):
+        """This process has no number in the pid namespace of cfsd."""
         with open(os.path.join(self.lab.state, "node1.pid")) as holder:
             root = "/proc/%d/root" % int(holder.read())
         with open(root + MOUNT + "/a", "w") as file:
-            file.write("outside")
+            file.write(text)
+
+    def a_caller_from_outside_is_unknown(self):
+        self.write_from_outside("outside")
         self.assertRegex(self.pvecm(1, "log", "a", "-limit", "1"), r"\(7 bytes\)  by unknown\n")
 
     def proxmox(self):
@@ -309,24 +312,29 @@ class ThreeNodes(AuthorsTest):
         listed = json.loads(self.lab.run(3, released + "/pvecm", "log", "-json", "firewall"))["changes"]
         self.run_release(3, harness.BIN)
         self.assertEqual(len(listed), 2)
-        self.assertEqual(self.changes(3, "-guest", "100", "-since", "1h"), [{**old, "author": None} for old in listed])
-        self.in_mount(2, "echo 2 >a")
+        self.assertEqual(self.changes(3, "-guest", "100", "-since", "1h"), listed)
+        self.write_from_outside("0\n")
+        self.spread(1, 2)
+        self.in_mount(2, "echo 2 | dd of=a")
+        self.spread(2, 1)
         self.in_mount(1, "echo 3 | tee a; echo 1 >b")
-        self.wait_authors(1, ["a"], [author("tee"), None, author("sh")])
-        self.wait_authors(3, ["a"], [author("tee"), None])
+        for node in 1, 2:
+            self.wait_authors(node, ["a"], [author("tee"), author("dd"), None, author("sh")])
+        self.wait_authors(3, ["a"], [author("tee"), author("dd"), None])
         self.assertIn("Some changes have no known author", self.pvecm(1, "log", "-by", "sed", "a"))
         self.assertTrue(json.loads(self.pvecm(1, "log", "-json", "-by", "sed", "a"))["unknown_authors"])
         self.assertNotIn("no known author", self.pvecm(1, "log", "-by", "sed", "b"))
         self.spread(1, 2)
         for node in "1", "2":
-            self.assertEqual(self.lab.run(2, released + "/pvecm", "log", "a", "-node", node).count(" a@"), 3)
+            self.assertEqual(self.lab.run(2, released + "/pvecm", "log", "a", "-node", node).count(" a@"), 4)
         self.assertEqual(self.changes(1, "-node", "2", "-until", "1h"), [])
-        self.assertRegex(self.pvecm(1, "diff", "-node", "2", "-since", "1h", "a"), r"(?s)Cannot tell where.*\n\+3\n")
+        self.assertRegex(self.pvecm(1, "diff", "-node", "2", "-since", "1h", "a"), r"\n\+3\n")
         self.lab.run(2, released + "/pvecm", "revert", "a")
         self.assertEqual(self.read(2, "a"), "2\n")
         self.assertNotRegex(self.log(2), "history|ignoring|malformed")
         self.run_release(2, harness.BIN)
-        self.wait_authors(2, ["a", "-since", "1h", "-node", "2"], [None, None, None, author("sh")])
+        self.wait_authors(2, ["a", "-since", "1h", "-node", "2"],
+                          [author("pvecm revert"), author("tee"), author("dd"), None, author("sh")])
         self.pvecm(2, "revert", "a")
         self.assertEqual(self.read(2, "a"), "3\n")
 

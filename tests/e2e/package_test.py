@@ -426,9 +426,8 @@ class Cluster(move_cluster.MoveTest):
         lab.lab("partition", "1,2", "3,4")
         lab.wait_members([3], 90)
 
-    @unittest.skipUnless(booted_machines.suite() == "bookworm", "that release has no package for this Debian")
     def test_upgrade_of_the_last_release(self):
-        lab = self.lab = self.booted(3, offline=booted_machines.OFFLINE + " libspdlog1.10")  # for that release
+        lab = self.lab = self.booted(3)
         for node in lab.nodes():
             shutil.copy(released_package(), lab.booted[node].path("/root/old.deb"))
         lab.install("/root/old.deb")

@@ -200,7 +200,8 @@ class BesideTheLastRelease(Renaming):
     @long_only
     def test_a_member_runs_the_release(self):
         self.build(3, files=FILES | MORE_FILES)
-        self.assertIn("0.12.0", self.lab.shell(1, "/proc/$(</run/cfsd.pid)/exe --version"))
+        self.assertEqual(self.lab.shell(1, "readlink /proc/$(</run/cfsd.pid)/exe").strip(),
+                         harness.released() + "/cfsd")
         self.rename(NEW)
         self.finish(NEW)
 

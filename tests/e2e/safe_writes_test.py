@@ -69,7 +69,6 @@ class Stories(BusyTest):
         self.syncs_take(0, 3)
         self.assertEqual(writer.wait(20), 0)
         self.assertFalse(self.files_status(1)["backlogs_count_as_disks"])
-        self.assertNotIn("power cut", self.pvecm(1, "status"))
 
     def test_explain_names_the_disks_that_a_write_waits_for(self):
         self.begin(3)
@@ -81,14 +80,31 @@ class Stories(BusyTest):
         self.assert_a_write_waits()
 
     @harness.long_only
-    def test_beside_the_last_release_the_status_says_that_backlogs_count(self):
+    def test_beside_the_last_release(self):
         self.begin(3)
         self.stop(3)
         self.lab.programs[3] = harness.released()
         self.start(3)
         self.wait_regular(ALL)
-        self.assertIn("a power cut can take acknowledged writes", self.pvecm(1, "status"))
-        self.assertTrue(json.loads(self.pvecm(1, "status", "--json"))["files"]["backlogs_count_as_disks"])
+        self.assert_a_write_waits()
+        self.assert_the_release_waits_too()
+
+    @harness.long_only
+    def test_beside_the_last_release_on_corosync(self):
+        self.ring([harness.PEERS] * 3, quorum=proxmox_lab.OPTION)
+        self.add_guest(*ALL)
+        self.stop(3)
+        self.lab.programs[3] = harness.released()
+        self.start(3)
+        self.wait_regular(ALL)
+        self.assert_a_write_waits()
+        self.assert_the_release_waits_too()
+
+    def assert_the_release_waits_too(self):
+        """It would acknowledge from memory if it took a member for an older release."""
+        for node in 1, 3:
+            status = self.lab.run(node, harness.released() + "/pvecm", "status", "--json")
+            self.assertFalse(json.loads(status)["files"]["backlogs_count_as_disks"])
 
 
 @harness.busy

@@ -168,7 +168,7 @@ class BesideTheLastRelease(ThreeNodes):
     def start_cluster(self):
         self.begin(3)
         self.shut_down(3)
-        self.lab.programs[3] = harness.released(harness.RELEASE_0_13)
+        self.lab.programs[3] = harness.released()
         self.boot(3)
         self.wait_regular([1, 2, 3])
 

@@ -202,25 +202,35 @@ class WithBacklogs(LoadedUpgradeTest):
 
 
 class WithWaitingWrites(LoadedUpgradeTest):
-    """With the default files_disk_wait, a backlog counts as a disk only while a member runs 0.12.0."""
+    """With the default files_disk_wait, only HA's writes are acknowledged from the backlogs, on either release."""
 
-    def all_current(self, nodes):
-        return all(self.lab.programs[node] == harness.BIN for node in nodes)
+    def restart_with(self, node, programs):
+        nodes, began = self.lab.nodes(), harness.now()
+        others = [other for other in nodes if other != node]
+        self.syncs_take(FOR_EVER, *nodes)
+        self.only_ha_goes_on(nodes)
+        self.shut_down(node)
+        self.lab.programs[node] = programs
+        self.boot(node)
+        self.wait_regular(nodes)
+        self.only_ha_goes_on(others)
+        self.end_stall(*nodes)
+        self.writes_go_on(nodes)
+        self.away.append((node, began, harness.now()))
+        self.stalled_on_the_release += [(other, began, harness.now()) for other in others
+                                        if self.lab.programs[other] != harness.BIN]
+        self.assert_all_writes_stay()
 
-    def writes_go_on(self, nodes, seconds=0):
-        if self.all_current(nodes):
-            self.only_ha_goes_on(nodes, seconds)
-        else:
-            super().writes_go_on(nodes, seconds)
-
-    def assert_all_writes_stay(self):
-        """A write that waits holds up the listing of its directory, so the next turn checks the files."""
-        if not self.all_current(self.lab.nodes()):
-            super().assert_all_writes_stay()
+    def failures(self, node):
+        """On 0.13.0, a write times out while the disks stall."""
+        return [(at, role, result) for at, role, result in super().failures(node)
+                if (role, result) != ("counter", "ETIMEDOUT") or not any(
+                    who == node and began <= float(at) <= ended for who, began, ended in self.stalled_on_the_release)]
 
     def test_four_nodes(self):
+        self.stalled_on_the_release = []
         self.begin(4)
-        self.there_and_back(FOR_EVER)
+        self.there_and_back()
 
 
 class TwoNodesAndADevice(LoadedUpgradeTest, proxmox_lab.DeviceTest):
