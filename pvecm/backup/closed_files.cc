@@ -8,22 +8,40 @@
 
 namespace pvecm {
 
+namespace {
+
+Cfsd::Result<bool> has_held_a_file(const FileHistory& history, const std::string& directory) {
+    bool held = false;
+    const auto visited = history.visit(directory, [&held](const FileVersion& /*version*/) {
+        held = true;
+        return false;
+    });
+    if (!visited) {
+        return totem::Unexpected{visited.error()};
+    }
+    return held;
+}
+
+}  // namespace
+
 void close_returning_files(const Context& context, std::vector<SavedFile>& plan) {
     const Cfsd cfsd(context);
     const FilesStatus status = cfsd.status();
     const FileHistory history(cfsd, status, 0);
     for (SavedFile& step : plan) {
-        if (step.current != SavedFile::kMissing || step.file.type != cfs::control::kRegular ||
-            step.owner_only || cfs::is_private(step.file.path)) {
+        if (step.current != SavedFile::kMissing || step.owner_only ||
+            cfs::is_private(step.file.path)) {
             continue;
         }
-        const auto closed = history.was_closed(step.file.path);
+        const bool directory = step.file.type == cfs::control::kDirectory;
+        const auto closed = directory ? has_held_a_file(history, step.file.path)
+                                      : history.was_closed(step.file.path);
         if (!closed) {
             context.err << "warning: removed files come back with the modes of the backup: "
                         << closed.error().text << '\n';
             return;
         }
-        step.owner_only = *closed;
+        (directory ? step.mode_unknown : step.owner_only) = *closed;
     }
 }
 

@@ -10,7 +10,8 @@
 namespace pvecm {
 
 // Closes the files that `plan` creates, if the history shows that they were closed when they were
-// removed. Warns if the history cannot be read.
+// removed. The history has no modes of directories, so one that has held a file there gets
+// `mode_unknown`. Warns if the history cannot be read.
 void close_returning_files(const Context& context, std::vector<SavedFile>& plan);
 
 // The paths that are open in `backup`, and closed after `plan` has been applied to `current`.

@@ -333,8 +333,9 @@ class Restoration {
                           to_ != nullptr ? FileWriter::Target::kCopy : FileWriter::Target::kMount);
         const auto results = restore_files(*context_, writer, plan_, {true, read});
         list(output(), results);
+        context_->out.flush();
+        context_->err << writer.closed_text();
         if (!undo_command_.empty()) {
-            context_->out.flush();
             context_->err << "To undo this restore: " << undo_command_ << '\n';
         }
         const auto failed = static_cast<std::size_t>(std::ranges::count_if(

@@ -246,7 +246,7 @@ int revert_one_file(Run& run, const FileVersion& last) {
     if (!done) {
         return run.fail(done.error().text);
     }
-    if (done->result != "moved" && !done->to.owner_only && !run.values.flag("json")) {
+    if (!done->to.owner_only && !run.values.flag("json")) {
         run.context.err << writer.still_closed_text({done->to.path});
     }
     const std::string text = revert_text(run, *done);

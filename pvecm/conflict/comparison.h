@@ -27,6 +27,7 @@ struct SavedFile {
     bool owner_only = false;  // it is restored without the group's right to read
     // The current file of a guest that has moved to another node since. The guest stays there.
     std::string moved_to{};
+    bool mode_unknown = false;  // as in FileWriter::Mode
 
     [[nodiscard]] const std::string& current_path() const {
         return moved_to.empty() ? file.path : moved_to;

@@ -76,12 +76,8 @@ FileWriter::Directory FileWriter::make_parent(const std::string& path) {
     if (auto found = open_parent(path); found || found.error() != ENOENT || parent.empty()) {
         return found;
     }
-    const bool closes = !copies_ && !is_of_proxmox(parent);
-    if (const int error = make_directory(parent, {.owner_only = closes})) {
+    if (const int error = make_directory(parent, {.unknown = true})) {
         return totem::Unexpected{error};
-    }
-    if (closes) {
-        closed_.insert(parent);
     }
     return open_parent(path);
 }
@@ -101,16 +97,26 @@ bool FileWriter::is_closed(const std::string& path) const {
     return !copies_ && !cfs::is_private(path) && (mode_of(path).value_or(S_IRGRP) & S_IRGRP) == 0;
 }
 
+bool FileWriter::leaves_closed_directory(const std::string& from, const std::string& to) const {
+    const std::string above = parent_of(from);
+    return !to.starts_with(above + '/') && (is_closed(above) || leaves_closed_directory(above, to));
+}
+
 int FileWriter::make_directory(const std::string& path, Mode mode) {
     const Directory parent = make_parent(path);
     if (!parent) {
         return parent.error();
     }
+    const bool closes = mode.unknown && !copies_ && !is_of_proxmox(path);
+    mode.owner_only = mode.owner_only || closes;
     const std::string name = last_name(path);
     const mode_t bits = mode.owner_only ? 0700 : 0755;
     const int error = error_of(::mkdirat(parent->get(), name.c_str(), bits));
     if (error != 0 && (error != EEXIST || !is_directory(path))) {
         return error;
+    }
+    if (closes) {
+        closed_.insert(path);
     }
     return mode.owner_only ? error_of(::fchmodat(parent->get(), name.c_str(), bits, 0)) : 0;
 }
@@ -151,6 +157,10 @@ int FileWriter::move(const std::string& from, const std::string& to) {
     const Directory target = source ? make_parent(to) : totem::Unexpected{source.error()};
     if (!target) {
         return target.error();
+    }
+    if (leaves_closed_directory(from, to) &&
+        ::fchmodat(source->get(), last_name(from).c_str(), 0600, 0) != 0) {
+        return errno;
     }
     return error_of(::renameat2(source->get(), last_name(from).c_str(), target->get(),
                                 last_name(to).c_str(), RENAME_NOREPLACE));

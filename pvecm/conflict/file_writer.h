@@ -24,6 +24,7 @@ class FileWriter {
     struct Mode {
         bool owner_only = false;
         bool replaces = false;  // otherwise an existing file is EEXIST
+        bool unknown = false;   // a directory that may have been closed when it was removed
     };
 
     FileWriter(std::string root, Target target)
@@ -37,6 +38,7 @@ class FileWriter {
     // not Proxmox's are closed to the group, since they may have been closed before.
     [[nodiscard]] int write(const std::string& path, std::string_view content, Mode mode);
     [[nodiscard]] int make_directory(const std::string& path, Mode mode);
+    // A file that leaves a closed directory is closed itself.
     [[nodiscard]] int move(const std::string& from, const std::string& to);
     // A file, or an empty directory.
     [[nodiscard]] int remove(const std::string& path) const;
@@ -51,6 +53,8 @@ class FileWriter {
 
     [[nodiscard]] std::optional<mode_t> mode_of(const std::string& path) const;
     [[nodiscard]] bool is_closed(const std::string& path) const;
+    [[nodiscard]] bool leaves_closed_directory(const std::string& from,
+                                               const std::string& to) const;
     [[nodiscard]] Directory open_parent(const std::string& path) const;
     [[nodiscard]] Directory make_parent(const std::string& path);
 

@@ -23,7 +23,8 @@ std::string write_saved(FileWriter& writer, const std::string& path, const Saved
     if (!content) {
         return content.error().text;
     }
-    const FileWriter::Mode mode{saved.owner_only, saved.current == SavedFile::kDiffers};
+    const FileWriter::Mode mode{saved.owner_only, saved.current == SavedFile::kDiffers,
+                                saved.mode_unknown};
     // A rename replaces no file by a directory, or the reverse.
     const bool in_the_way =
         !writer.copies() && mode.replaces && writer.is_directory(path) != directory;

@@ -120,6 +120,21 @@ class Restore(files.FilesTest):
         self.pvecm(1, "restore", "/run/open.db", "-yes")
         self.assertEqual((self.read(1, "first"), "first" in self.readable()), ("old\n", False))
 
+    def test_a_closed_directory_that_was_removed_or_renamed_comes_back_closed(self):
+        self.in_mount(1, "mkdir gone renamed sdn; echo old | tee gone/a renamed/a sdn/a")
+        self.pvecm(1, "backup", "/run/open.db")
+        self.in_mount(1, "chmod 700 gone renamed; rm -r gone sdn; mv renamed other")
+        said = self.pvecm(1, "restore", "/run/open.db", "-yes")
+        self.assertEqual(self.readable(), {"user.cfg", "a note", "sdn/a"})
+        self.shell(1, re.search("closed to all but root.*: (chmod .*)", said)[1])
+        self.assertEqual(self.readable(), {"user.cfg", "a note", "sdn/a", "gone/a", "renamed/a"})
+
+    def test_a_file_that_revert_moves_out_of_a_closed_directory_stays_closed(self):
+        self.in_mount(1, "mkdir -p closed/inner open; echo x | tee a b; mv a closed/inner; mv b open; chmod 700 closed")
+        self.assertRegex(self.pvecm(1, "revert", "a"), r"stays closed.*/etc/pve/a\n")
+        self.assertNotIn("closed", self.pvecm(1, "revert", "b"))
+        self.assertEqual((self.read(1, "a"), self.readable()), ("x\n", {"user.cfg", "a note", "b"}))
+
 
 class BesideHa(files.FilesTest):
     GUEST = "nodes/node%d/qemu-server/100.conf"
