@@ -47,7 +47,7 @@ class FanOut {
         if (!opened) {
             throw std::runtime_error("cannot open a socket on " + own);
         }
-        socket_ = std::move(opened).value();
+        socket_ = std::move(*opened);
         if (offload && (::setsockopt(socket_.get(), SOL_UDP, UDP_SEGMENT, &kDatagramBytes,
                                      sizeof kDatagramBytes) != 0 ||
                         totem::net::receive_coalesced(socket_.get()) != 0)) {

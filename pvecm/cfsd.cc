@@ -39,7 +39,7 @@ Cfsd::Result<control::Reply> Cfsd::call(const control::Request& request,
                                         std::chrono::seconds timeout) const {
     auto reply = control::call(paths_.cfsd_socket, request, timeout);
     if (!reply) {
-        return totem::Unexpected{control::Error{reply.error().text}};
+        return std::unexpected{control::Error{reply.error().text}};
     }
     return std::move(*reply);
 }
@@ -50,7 +50,7 @@ Cfsd::Result<std::vector<control::File>> Cfsd::list(std::uint32_t node,
     for (control::Request request{std::string(control::kList), node, set};;) {
         auto page = call(request);
         if (!page) {
-            return totem::Unexpected{page.error()};
+            return std::unexpected{page.error()};
         }
         std::ranges::move(page->files, std::back_inserter(files));
         if (page->next <= request.offset) {
@@ -66,7 +66,7 @@ Cfsd::Result<std::string> Cfsd::read(std::uint32_t node, const std::string& set,
     for (control::Request request{std::string(control::kRead), node, set, file.path};;) {
         const auto page = call(request);
         if (!page) {
-            return totem::Unexpected{page.error()};
+            return std::unexpected{page.error()};
         }
         content += page->data;
         if (page->next <= request.offset) {

@@ -33,11 +33,11 @@ cs_error_t open_cpg(totemctl::Door& cpg) {
 totem::Result<View, ClusterError> ClientDoors::look() {
     totemctl::QuorumDoors doors;
     if (const auto error = doors.open()) {
-        return totem::Unexpected{explained(*error)};
+        return std::unexpected{explained(*error)};
     }
     auto view = doors.look();
     if (!view) {
-        return totem::Unexpected{explained(view.error())};
+        return std::unexpected{explained(view.error())};
     }
     return std::move(*view);
 }
@@ -52,7 +52,7 @@ std::optional<ClusterError> ClientDoors::set_expected(std::uint32_t votes) {
 totem::Result<MapKeys, ClusterError> ClientDoors::keys(const std::string& prefix) {
     auto found = totemctl::read_keys(prefix);
     if (!found) {
-        return totem::Unexpected{explained(found.error())};
+        return std::unexpected{explained(found.error())};
     }
     return std::move(*found);
 }
@@ -118,7 +118,7 @@ totem::Result<std::set<totem::NodeId>, ClusterError> ClientDoors::nodes_in_group
     cs_error_t error = open_cpg(cpg);
     error = error == CS_OK ? totemctl::patiently(read) : error;
     if (error != CS_OK) {
-        return totem::Unexpected{
+        return std::unexpected{
             explained(totemctl::failed("Could not read a process group", error))};
     }
     std::set<totem::NodeId> nodes;

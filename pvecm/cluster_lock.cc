@@ -99,12 +99,11 @@ std::string lock_error_text(int error) {
 
 }  // namespace
 
-totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
-                                                          std::ostream& progress,
-                                                          std::chrono::milliseconds timeout) {
+totem::Result<ClusterLock> ClusterLock::take(const Place& place, std::ostream& progress,
+                                             std::chrono::milliseconds timeout) {
     auto local = LocalLock::take(place.local_path, timeout);
     if (!local) {
-        return totem::Unexpected{local.error()};
+        return std::unexpected{local.error()};
     }
     const std::string directory = lock_directory(place);
     const LockMarker marker{place};
@@ -132,8 +131,8 @@ totem::Result<ClusterLock, std::string> ClusterLock::take(const Place& place,
         error = EACCES;
     }
     if (error != 0) {
-        return totem::Unexpected{"error with cfs lock '" + place.name +
-                                 "': " + lock_error_text(error)};
+        return std::unexpected{"error with cfs lock '" + place.name +
+                               "': " + lock_error_text(error)};
     }
     return ClusterLock{std::move(*local), place, std::move(cleanup)};
 }

@@ -26,7 +26,7 @@ class ClusterLock {
     };
 
     // Writes a line to `progress` for each second of waiting. The error is a line for stderr.
-    [[nodiscard]] static totem::Result<ClusterLock, std::string> take(
+    [[nodiscard]] static totem::Result<ClusterLock> take(
         const Place& place, std::ostream& progress,
         std::chrono::milliseconds timeout = LocalLock::kPatience);
 

@@ -18,7 +18,6 @@ namespace pvecm {
 
 namespace config = totem::config;
 using totem::Result;
-using totem::Unexpected;
 
 namespace {
 
@@ -39,7 +38,7 @@ bool has_provider(Context& context, const std::string& installed) {
 }
 
 // A missing file is empty.
-Result<std::string, std::string> text_or_nothing(const std::string& path) {
+Result<std::string> text_or_nothing(const std::string& path) {
     std::error_code error;
     if (!std::filesystem::exists(path, error) && !error) {
         return std::string{};
@@ -129,11 +128,11 @@ config::Verdict examine_successor(Context& context, const std::string& present,
 
 config::ResolveOptions resolve_options() { return {.seal_bytes = totem::net::kSealBytes}; }
 
-Result<std::string, std::string> read_text(const std::string& path) {
+Result<std::string> read_text(const std::string& path) {
     auto text = totem::process::read_file(path);
     if (!text) {
-        return Unexpected{"cannot read '" + path + "' - " +
-                          totem::process::read_file_problem(text.error())};
+        return std::unexpected{"cannot read '" + path + "' - " +
+                               totem::process::read_file_problem(text.error())};
     }
     return std::move(*text);
 }
@@ -164,18 +163,18 @@ std::optional<std::string> write_shared_config(Context& context, const std::stri
     return wrong.empty() ? std::nullopt : std::optional{wrong};
 }
 
-Result<ConfigChange, std::string> ConfigChange::open(Context& context) {
+Result<ConfigChange> ConfigChange::open(Context& context) {
     if (auto error = check_mounted(context)) {
-        return Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     auto shared = text_or_nothing(context.shared_config_path);
     auto host = text_or_nothing(context.config.path());
     if (!shared || !host) {
-        return Unexpected{shared ? host.error() : shared.error()};
+        return std::unexpected{shared ? host.error() : shared.error()};
     }
     if (shared->empty() && host->empty()) {
-        return Unexpected{"Error: Corosync config '" + context.shared_config_path +
-                          "' does not exist - is this node part of a cluster?"};
+        return std::unexpected{"Error: Corosync config '" + context.shared_config_path +
+                               "' does not exist - is this node part of a cluster?"};
     }
     ConfigChange change{context};
     change.shared_text_ = std::move(*shared);
@@ -183,7 +182,7 @@ Result<ConfigChange, std::string> ConfigChange::open(Context& context) {
     return change;
 }
 
-Result<ConfigChange, std::string> ConfigChange::begin(Context& context) {
+Result<ConfigChange> ConfigChange::begin(Context& context) {
     auto change = open(context);
     if (!change) {
         return change;
@@ -196,19 +195,20 @@ Result<ConfigChange, std::string> ConfigChange::begin(Context& context) {
         wrong = "its config_version is lower than that of " + context.config.path();
     }
     if (!wrong.empty()) {
-        return Unexpected{context.shared_config_path + " is not in use: " + wrong +
-                          "\npvecm explain says which file the nodes run. To install this node's "
-                          "file on all of them: pvecm config apply " +
-                          context.config.path()};
+        return std::unexpected{
+            context.shared_config_path + " is not in use: " + wrong +
+            "\npvecm explain says which file the nodes run. To install this node's "
+            "file on all of them: pvecm config apply " +
+            context.config.path()};
     }
     return change;
 }
 
-Result<ConfigChange, std::string> ConfigChange::replace(Context& context, const std::string& text,
-                                                        const std::string& file_name) {
+Result<ConfigChange> ConfigChange::replace(Context& context, const std::string& text,
+                                           const std::string& file_name) {
     auto change = open(context);
     if (std::string wrong = change ? change->start_from(text, file_name) : ""; !wrong.empty()) {
-        return Unexpected{std::move(wrong)};
+        return std::unexpected{std::move(wrong)};
     }
     return change;
 }
@@ -234,31 +234,28 @@ std::string ConfigChange::objections(const std::string& text) const {
     return lines;
 }
 
-Result<WrittenConfig, std::string> ConfigChange::preview(std::uint64_t above) const {
+Result<WrittenConfig> ConfigChange::preview(std::uint64_t above) const {
     config::ConfigEditor editor = editor_;
     const std::uint64_t version = editor.raise_version(std::max(
         {above, totem_of(shared_text_).config_version, totem_of(host_text_).config_version}));
     auto text = editor.text();
     if (!text) {
-        return Unexpected{text.error()};
+        return std::unexpected{text.error()};
     }
     if (std::string wrong = objections(*text); !wrong.empty()) {
-        return Unexpected{std::move(wrong)};
+        return std::unexpected{std::move(wrong)};
     }
     return WrittenConfig{std::move(*text), version};
 }
 
-Result<WrittenConfig, std::string> ConfigChange::commit(std::uint64_t above) {
-    return write(above, {});
-}
+Result<WrittenConfig> ConfigChange::commit(std::uint64_t above) { return write(above, {}); }
 
-Result<WrittenConfig, std::string> ConfigChange::commit_last(
-    const std::function<void()>& release_other_locks) {
+Result<WrittenConfig> ConfigChange::commit_last(const std::function<void()>& release_other_locks) {
     return write(0, release_other_locks);
 }
 
-Result<WrittenConfig, std::string> ConfigChange::write(
-    std::uint64_t above, const std::function<void()>& release_other_locks) {
+Result<WrittenConfig> ConfigChange::write(std::uint64_t above,
+                                          const std::function<void()>& release_other_locks) {
     auto written = preview(above);
     if (!written) {
         return written;
@@ -266,11 +263,11 @@ Result<WrittenConfig, std::string> ConfigChange::write(
     const std::string& path = context_->shared_config_path;
     auto lock = ClusterLock::take(config_lock(*context_), context_->err);
     if (!lock) {
-        return Unexpected{lock.error()};
+        return std::unexpected{lock.error()};
     }
     cancel_last_writes(path);
     if (const auto now = text_or_nothing(path); !now || *now != shared_text_) {
-        return Unexpected{now ? changed_meanwhile(path) : now.error()};
+        return std::unexpected{now ? changed_meanwhile(path) : now.error()};
     }
     // This lock goes last, since Proxmox VE's own tools know only that one.
     const auto release_locks = [&] {
@@ -282,7 +279,7 @@ Result<WrittenConfig, std::string> ConfigChange::write(
                             ? replace_by_rename(path, written->text, own_suffix, release_locks)
                             : replace_by_rename(path, written->text);
     if (!wrong.empty()) {
-        return Unexpected{std::move(wrong)};
+        return std::unexpected{std::move(wrong)};
     }
     context_->host.log("corosync.conf version " + std::to_string(written->version) +
                        " written by " + context_->host.operator_name());

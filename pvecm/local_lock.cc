@@ -9,11 +9,11 @@
 
 namespace pvecm {
 
-totem::Result<LocalLock, std::string> LocalLock::take(const std::string& path,
-                                                      std::chrono::milliseconds patience) {
+totem::Result<LocalLock> LocalLock::take(const std::string& path,
+                                         std::chrono::milliseconds patience) {
     constexpr std::chrono::milliseconds kPause{50};
     const auto refused = [&](const std::string& why) {
-        return totem::Unexpected{"can't lock file '" + path + "' - " + why};
+        return std::unexpected{"can't lock file '" + path + "' - " + why};
     };
     // Any user who can read the file could lock it.
     totem::net::FileDescriptor file(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));

@@ -17,7 +17,7 @@ class LocalLock {
     static constexpr std::chrono::seconds kPatience{10};
 
     // The error is a line for stderr.
-    [[nodiscard]] static totem::Result<LocalLock, std::string> take(
+    [[nodiscard]] static totem::Result<LocalLock> take(
         const std::string& path, std::chrono::milliseconds patience = kPatience);
 
   private:

@@ -9,7 +9,6 @@ namespace pvecm {
 namespace {
 
 using totem::Result;
-using totem::Unexpected;
 using totem::config::IpAddress;
 
 using Texts = std::map<unsigned, std::string>;  // addresses by network
@@ -18,8 +17,7 @@ std::string option(const char* head, unsigned number, const char* tail = "_addr"
     return head + std::to_string(number) + tail;
 }
 
-Result<Texts, std::string> addresses(Host& host, const std::string& node_name,
-                                     const Values& values) {
+Result<Texts> addresses(Host& host, const std::string& node_name, const Values& values) {
     auto texts = given_addresses(values);
     if (!texts || texts->contains(0)) {
         return texts;
@@ -28,9 +26,9 @@ Result<Texts, std::string> addresses(Host& host, const std::string& node_name,
         values.find("bindnet0_addr") != nullptr) {
         const auto own = resolve_address(host, node_name);
         if (!own) {
-            return Unexpected{own.error() +
-                              "\nEnter the address of this node in /etc/hosts, or give it: "
-                              "-ring0_addr ADDRESS"};
+            return std::unexpected{own.error() +
+                                   "\nEnter the address of this node in /etc/hosts, or give it: "
+                                   "-ring0_addr ADDRESS"};
         }
         texts->emplace(0, own->to_string());
     }
@@ -38,8 +36,8 @@ Result<Texts, std::string> addresses(Host& host, const std::string& node_name,
 }
 
 // totemd binds to the nodelist's address, and warns of a bindnetaddr that points elsewhere.
-Result<IpAddress, std::string> bind_address(Host& host, unsigned number, const IpAddress& address,
-                                            const Values& values, std::ostream& notes) {
+Result<IpAddress> bind_address(Host& host, unsigned number, const IpAddress& address,
+                               const Values& values, std::ostream& notes) {
     const auto* given = values.find(option("bindnet", number));
     if (given == nullptr) {
         return address;
@@ -54,7 +52,7 @@ Result<IpAddress, std::string> bind_address(Host& host, unsigned number, const I
         return subnet;
     }
     if (subnet->family != address.family) {
-        return Unexpected{option("ring ", number, " addresses must be from same IP family!")};
+        return std::unexpected{option("ring ", number, " addresses must be from same IP family!")};
     }
     if (std::ranges::any_of(host.facts_for({}).interfaces, [&](const auto& one) {
             return one.address == address && address.same_network(*subnet, one.prefix);
@@ -69,7 +67,7 @@ Result<IpAddress, std::string> bind_address(Host& host, unsigned number, const I
 
 }  // namespace
 
-Result<IpAddress, std::string> resolve_address(Host& host, const std::string& text) {
+Result<IpAddress> resolve_address(Host& host, const std::string& text) {
     if (const auto numeric = IpAddress::parse(text)) {
         return *numeric;
     }
@@ -79,27 +77,28 @@ Result<IpAddress, std::string> resolve_address(Host& host, const std::string& te
     if (usable != found.end()) {
         return *usable;
     }
-    return Unexpected{"hostname lookup '" + text + "' failed - " +
-                      (found.empty()
-                           ? std::string{"the name has no address"}
-                           : "got local IP address '" + found.front().to_string() + '\'')};
+    return std::unexpected{"hostname lookup '" + text + "' failed - " +
+                           (found.empty()
+                                ? std::string{"the name has no address"}
+                                : "got local IP address '" + found.front().to_string() + '\'')};
 }
 
-Result<Texts, std::string> given_addresses(const Values& values) {
+Result<Texts> given_addresses(const Values& values) {
     Texts texts;
     for (unsigned number = 0; number <= totem::config::kLinkMax; ++number) {
         const auto* ring = values.find(option("ring", number));
         const auto* link = values.find(option("link", number, ""));
         if (ring != nullptr && link != nullptr) {
-            return Unexpected{option("ring", number) + " and " + option("link", number, "") +
-                              " mean the same: give one of them"};
+            return std::unexpected{option("ring", number) + " and " + option("link", number, "") +
+                                   " mean the same: give one of them"};
         }
         if (ring != nullptr || link != nullptr) {
             texts[number] = ring != nullptr ? *ring : parse_link(*link).address;
         }
     }
     if (values.find("bindnet1_addr") != nullptr && !texts.contains(1)) {
-        return Unexpected<std::string>{"Param bindnet1_addr set but ring1_addr not specified!"};
+        return std::unexpected<std::string>{
+            "Param bindnet1_addr set but ring1_addr not specified!"};
     }
     return texts;
 }
@@ -120,16 +119,15 @@ std::string shared_address_error(unsigned one, unsigned other, const std::string
            " both use the address " + address + ", and would fail together. Give each its own";
 }
 
-Result<std::vector<NewNetwork>, std::string> networks_of(Host& host, const std::string& node_name,
-                                                         const Values& values,
-                                                         std::ostream& notes) {
+Result<std::vector<NewNetwork>> networks_of(Host& host, const std::string& node_name,
+                                            const Values& values, std::ostream& notes) {
     const auto texts = addresses(host, node_name, values);
     if (!texts) {
-        return Unexpected{texts.error()};
+        return std::unexpected{texts.error()};
     }
     const auto* mode = values.find("rrp_mode");
     if (texts->size() > 1 && mode != nullptr && *mode != "passive") {
-        return Unexpected{
+        return std::unexpected{
             std::string{*mode == "none"
                             ? "rrp_mode none would use only the first network"
                             : "rrp_mode active is not supported: totemd sends each frame on one "
@@ -143,12 +141,13 @@ Result<std::vector<NewNetwork>, std::string> networks_of(Host& host, const std::
         const auto address = resolve_address(host, text);
         const auto bind = address ? bind_address(host, number, *address, values, notes) : address;
         if (!bind) {
-            return Unexpected{bind.error()};
+            return std::unexpected{bind.error()};
         }
         if (const auto same = std::ranges::find(resolved, *address); same != resolved.end()) {
             const NewNetwork& first =
                 networks.at(static_cast<std::size_t>(same - resolved.begin()));
-            return Unexpected{shared_address_error(first.number, number, address->to_string())};
+            return std::unexpected{
+                shared_address_error(first.number, number, address->to_string())};
         }
         networks.push_back({number, text, bind->to_string(), address->is_v4(), priorities[number]});
         resolved.push_back(*address);

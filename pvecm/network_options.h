@@ -14,12 +14,11 @@
 namespace pvecm {
 
 // A numeric address, or the first address of a name that is not a loopback address.
-[[nodiscard]] totem::Result<totem::config::IpAddress, std::string> resolve_address(
-    Host& host, const std::string& text);
+[[nodiscard]] totem::Result<totem::config::IpAddress> resolve_address(Host& host,
+                                                                      const std::string& text);
 
 // The values of -ringN_addr and -linkN, by network.
-[[nodiscard]] totem::Result<std::map<unsigned, std::string>, std::string> given_addresses(
-    const Values& values);
+[[nodiscard]] totem::Result<std::map<unsigned, std::string>> given_addresses(const Values& values);
 
 // The priorities that -linkN options give, by network.
 [[nodiscard]] std::map<unsigned, std::uint8_t> given_priorities(const Values& values);
@@ -29,7 +28,9 @@ namespace pvecm {
 
 // Network 0 defaults to the address of `node_name`, unless only -linkN options name the networks.
 // An option that is ignored gets a line in `notes`. The error is a text for the user.
-[[nodiscard]] totem::Result<std::vector<NewNetwork>, std::string> networks_of(
-    Host& host, const std::string& node_name, const Values& values, std::ostream& notes);
+[[nodiscard]] totem::Result<std::vector<NewNetwork>> networks_of(Host& host,
+                                                                 const std::string& node_name,
+                                                                 const Values& values,
+                                                                 std::ostream& notes);
 
 }  // namespace pvecm

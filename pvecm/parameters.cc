@@ -293,14 +293,14 @@ totem::Result<Values, ParameterError> read_words(const Parameters& parameters,
     Splitter split{parameters};
     split.take(words);
     if (!split.complaints.empty()) {
-        return totem::Unexpected{ParameterError{split.complaints + "400 unable to parse option\n"}};
+        return std::unexpected{ParameterError{split.complaints + "400 unable to parse option\n"}};
     }
     const auto needed = parameters.arguments.size();
     if (split.arguments.size() < needed) {
-        return totem::Unexpected{ParameterError{"400 not enough arguments\n"}};
+        return std::unexpected{ParameterError{"400 not enough arguments\n"}};
     }
     if (split.arguments.size() > needed && parameters.rest.empty() && !parameters.last_repeats) {
-        return totem::Unexpected{ParameterError{"400 too many arguments\n"}};
+        return std::unexpected{ParameterError{"400 too many arguments\n"}};
     }
     for (std::size_t i = 0; i < split.arguments.size(); ++i) {
         if (i < needed) {
@@ -320,7 +320,7 @@ totem::Result<Values, ParameterError> read_words(const Parameters& parameters,
         }
     }
     if (!wrong.empty()) {
-        return totem::Unexpected{
+        return std::unexpected{
             ParameterError{"400 Parameter verification failed.\n" + std::move(wrong)}};
     }
     return std::move(split.values);

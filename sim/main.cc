@@ -84,8 +84,8 @@ sim::ask::ReplyOrError run_written_scenario(const CLI::App& run, const Arguments
          {"--nodes", "--networks", "--seconds", "--faults", "--layer", "--enforce", "--hashes",
           "--trace", "--timers", "--floor", "--counters"}) {
         if (run.count(name) > 0) {
-            return totem::Unexpected{name + " is for random faults; " + request.scenario +
-                                     " describes its own run"};
+            return std::unexpected{name + " is for random faults; " + request.scenario +
+                                   " describes its own run"};
         }
     }
     sim::ask::ScenarioQuestion question{.path = request.scenario,

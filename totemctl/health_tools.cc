@@ -28,11 +28,11 @@ constexpr int kMisused = 255;
 totem::Result<View, health::RingError> look_at_ring() {
     QuorumDoors doors;
     if (const auto error = doors.open()) {
-        return totem::Unexpected{health::RingError{error->text}};
+        return std::unexpected{health::RingError{error->text}};
     }
     auto view = doors.look();
     if (!view) {
-        return totem::Unexpected{health::RingError{view.error().text}};
+        return std::unexpected{health::RingError{view.error().text}};
     }
     return std::move(*view);
 }

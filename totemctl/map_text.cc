@@ -183,7 +183,7 @@ totem::Result<MapValue, ValueError> read_value(cmap_value_types_t type, const st
         value.bytes.assign(bytes.begin(), bytes.end());
     }
     return complaint.empty() ? totem::Result<MapValue, ValueError>{std::move(value)}
-                             : totem::Unexpected{ValueError{complaint}};
+                             : std::unexpected{ValueError{complaint}};
 }
 
 }  // namespace totemctl

@@ -75,16 +75,16 @@ void move_below(const std::string& root, std::string& path) {
     }
 }
 
-Result<net::SecretBytes, std::string> key_material(const config::ClusterConfig& cluster,
-                                                   const std::string& default_file) {
+Result<net::SecretBytes> key_material(const config::ClusterConfig& cluster,
+                                      const std::string& default_file) {
     const config::TotemConfig& totem = cluster.totem;
     if (totem.keyfile.empty() && !totem.key.empty()) {
         struct stat status {};
         if (::stat(cluster.file.c_str(), &status) != 0) {
-            return Unexpected{cannot_read(cluster.file, errno)};
+            return std::unexpected{cannot_read(cluster.file, errno)};
         }
         if (const std::string exposed = net::exposure(cluster.file, status); !exposed.empty()) {
-            return Unexpected{"File " + cluster.file + " holds totem.key and " + exposed};
+            return std::unexpected{"File " + cluster.file + " holds totem.key and " + exposed};
         }
         // corosync gives libknet the terminating NUL too.
         const bool with_nul = totem.transport == config::Transport::kKnet;
@@ -95,7 +95,7 @@ Result<net::SecretBytes, std::string> key_material(const config::ClusterConfig& 
     }
     auto material = net::load_key_file(totem.keyfile.empty() ? default_file : totem.keyfile);
     if (!material) {
-        return Unexpected{material.error().text};
+        return std::unexpected{material.error().text};
     }
     return std::move(*material);
 }
@@ -130,7 +130,7 @@ void move_logs_below(const std::string& root, config::LoggingConfig& logging) {
 Result<Configuration, ConfigurationErrors> load_configuration(const ConfigurationSource& source) {
     const auto text = process::read_file(source.path);
     if (!text) {
-        return Unexpected{
+        return std::unexpected{
             ConfigurationErrors{{cannot_read(source.path, text.error())}, {}, kExitConfiguration}};
     }
     if (!source.unstored || source.unstored->on_disk != *text) {
@@ -171,7 +171,7 @@ Result<Configuration, ConfigurationErrors> load_configuration(const Configuratio
             errors.lines.push_back(config::to_string(problem));
             std::ranges::copy(problem.lines_to_add, std::back_inserter(errors.lines));
         }
-        return Unexpected{std::move(errors)};
+        return std::unexpected{std::move(errors)};
     }
     move_below(source.root, verdict.config->totem.keyfile);
     move_below(source.root, verdict.config->system.state_dir);
@@ -198,23 +198,23 @@ void check_key_access(Configuration& configuration, const std::string& default_f
     }
 }
 
-Result<net::ClusterKey, std::string> cluster_key(const config::ClusterConfig& cluster,
-                                                 const std::string& default_file) {
+Result<net::ClusterKey> cluster_key(const config::ClusterConfig& cluster,
+                                    const std::string& default_file) {
     const auto material = key_material(cluster, default_file);
     if (!material) {
-        return Unexpected{material.error()};
+        return std::unexpected{material.error()};
     }
     return net::ClusterKey(material->bytes(), config::key_context(cluster.totem));
 }
 
-Result<net::KnetCrypto, std::string> knet_crypto(const config::ClusterConfig& cluster,
-                                                 const std::string& default_file) {
+Result<net::KnetCrypto> knet_crypto(const config::ClusterConfig& cluster,
+                                    const std::string& default_file) {
     if (!cluster.totem.secauth) {
         return net::KnetCrypto{};
     }
     auto material = key_material(cluster, default_file);
     if (!material) {
-        return Unexpected{material.error()};
+        return std::unexpected{material.error()};
     }
     const auto key = std::make_shared<const net::SecretBytes>(std::move(*material));
     const config::KnetConfig& knet = cluster.totem.knet;
@@ -226,12 +226,12 @@ Result<Reloaded, ConfigurationErrors> reload_configuration(const Configuration& 
                                                            const ConfigurationSource& source) {
     auto wanted = load_configuration(source);
     if (!wanted) {
-        return Unexpected{wanted.error()};
+        return std::unexpected{wanted.error()};
     }
     config::ReloadPlan plan = config::plan_reload({running.cluster, running.resolved},
                                                   wanted->cluster, wanted->facts, wanted->options);
     if (!plan.errors.empty()) {
-        return Unexpected{ConfigurationErrors{std::move(plan.errors), {}, kExitConfiguration}};
+        return std::unexpected{ConfigurationErrors{std::move(plan.errors), {}, kExitConfiguration}};
     }
     Reloaded reloaded{std::move(*wanted), std::nullopt, std::move(plan.notices)};
     reloaded.configuration.cluster = std::move(plan.next.cluster);
@@ -240,13 +240,13 @@ Result<Reloaded, ConfigurationErrors> reload_configuration(const Configuration& 
     if (reloaded.configuration.knet()) {
         auto crypto = knet_crypto(reloaded.configuration.cluster, source.key_path);
         if (!crypto) {
-            return Unexpected{ConfigurationErrors{{crypto.error()}, {}, kExitConfiguration}};
+            return std::unexpected{ConfigurationErrors{{crypto.error()}, {}, kExitConfiguration}};
         }
         reloaded.knet_crypto = std::move(*crypto);
     } else if (reloaded.configuration.sealed()) {
         auto key = cluster_key(reloaded.configuration.cluster, source.key_path);
         if (!key) {
-            return Unexpected{ConfigurationErrors{{key.error()}, {}, kExitConfiguration}};
+            return std::unexpected{ConfigurationErrors{{key.error()}, {}, kExitConfiguration}};
         }
         reloaded.key = std::move(*key);
     }

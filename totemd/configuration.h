@@ -88,10 +88,10 @@ void check_key_access(Configuration& configuration, const std::string& default_f
                       net::KeyAccess action);
 
 // `keyfile`, else `key`, else the default file (config.md 12). The error is a line for the log.
-[[nodiscard]] Result<net::ClusterKey, std::string> cluster_key(const config::ClusterConfig& cluster,
-                                                               const std::string& default_file);
+[[nodiscard]] Result<net::ClusterKey> cluster_key(const config::ClusterConfig& cluster,
+                                                  const std::string& default_file);
 // The same key for knet, with the file's algorithms; no key if the file asks for none.
-[[nodiscard]] Result<net::KnetCrypto, std::string> knet_crypto(const config::ClusterConfig& cluster,
-                                                               const std::string& default_file);
+[[nodiscard]] Result<net::KnetCrypto> knet_crypto(const config::ClusterConfig& cluster,
+                                                  const std::string& default_file);
 
 }  // namespace totem::daemon

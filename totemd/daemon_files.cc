@@ -270,13 +270,13 @@ void Daemon::finish_reload(std::uint32_t token, Reloader::Outcome& outcome) {
         auto renumbered = config::renumbered_members(
             configuration_.resolved, outcome->configuration.resolved, services_.members());
         if (!renumbered.empty()) {
-            outcome = Unexpected{ConfigurationErrors{std::move(renumbered), {}}};
+            outcome = std::unexpected{ConfigurationErrors{std::move(renumbered), {}}};
         }
     }
     if (outcome) {  // last of what can fail, since it cannot be undone
         const std::string error = change_links(outcome->configuration, &outcome->knet_crypto);
         if (!error.empty()) {
-            outcome = Unexpected{ConfigurationErrors{{error}, {}}};
+            outcome = std::unexpected{ConfigurationErrors{{error}, {}}};
         }
     }
     if (outcome) {

@@ -66,9 +66,8 @@ bool uses_cfsd(const CommandLine& line) {
     return !unit || !unit->contains("quorate-move to-cfsd removes it");
 }
 
-Result<Installed, std::string> install_fetched(const CommandLine& line,
-                                               const Configuration& running,
-                                               const reconfig::rejoin::Fetched& file) {
+Result<Installed> install_fetched(const CommandLine& line, const Configuration& running,
+                                  const reconfig::rejoin::Fetched& file) {
     const ConfigurationSource source = source_of(line);
     const auto read = process::read_file(source.path);
     const std::string present = read ? *read : std::string();
@@ -80,10 +79,10 @@ Result<Installed, std::string> install_fetched(const CommandLine& line,
         keep && present != file.text ? "the local file is as new, but " : "";
     const auto wanted = load_configuration(source, keep ? present : file.text);
     if (!wanted) {
-        return Unexpected{subject + wanted.error().lines.front()};
+        return std::unexpected{subject + wanted.error().lines.front()};
     }
     if (const std::string why = objection(line, running, *wanted, file.version); !why.empty()) {
-        return Unexpected{subject + why};
+        return std::unexpected{subject + why};
     }
     Installed installed{.backup = {}, .ends_override = file.ends_override};
     if (!keep) {

@@ -31,8 +31,8 @@ struct Installed {
 }
 
 // After an error, which is one line for the log, the host's file is unchanged.
-[[nodiscard]] Result<Installed, std::string> install_fetched(const CommandLine& line,
-                                                             const Configuration& running,
-                                                             const reconfig::rejoin::Fetched& file);
+[[nodiscard]] Result<Installed> install_fetched(const CommandLine& line,
+                                                const Configuration& running,
+                                                const reconfig::rejoin::Fetched& file);
 
 }  // namespace totem::daemon

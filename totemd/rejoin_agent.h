@@ -96,8 +96,7 @@ class RejoinAgent final : private reconfig::rejoin::Executor::Host {
         parts_.services.set_former_votes(votes);
     }
     void install(reconfig::rejoin::Fetched file) override;
-    void finish(const reconfig::rejoin::Fetched& file,
-                const Result<Installed, std::string>& outcome);
+    void finish(const reconfig::rejoin::Fetched& file, const Result<Installed>& outcome);
 
     [[nodiscard]] static bool whole_stack_installed();
 

@@ -6,13 +6,13 @@
 
 namespace cfs {
 
-totem::Result<State, std::string> read_cfsd_database(const std::string& path) {
+totem::Result<State> read_cfsd_database(const std::string& path) {
     State state;
     Promise promise;
     const auto store =
         SqliteStore::open({path, std::filesystem::path(path).parent_path()}, state, promise);
     if (!store) {
-        return totem::Unexpected{store.error().text};
+        return std::unexpected{store.error().text};
     }
     return state;
 }

@@ -8,6 +8,6 @@
 namespace cfs {
 
 // The file must exist, and no cfsd may run on it. Its write-ahead log is merged into it.
-[[nodiscard]] totem::Result<State, std::string> read_cfsd_database(const std::string& path);
+[[nodiscard]] totem::Result<State> read_cfsd_database(const std::string& path);
 
 }  // namespace cfs

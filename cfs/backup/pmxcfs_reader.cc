@@ -216,26 +216,26 @@ class PmxcfsReader {
         failure = failure ? failure : read_flags(rows);
         failure = failure ? failure : check_pages();
         if (failure) {
-            return totem::Unexpected{*failure};
+            return std::unexpected{*failure};
         }
         if (rows.empty() && has_table("quorate_backup")) {
-            return totem::Unexpected{damaged("it is a backup, but all its rows are gone")};
+            return std::unexpected{damaged("it is a backup, but all its rows are gone")};
         }
         if (rows.empty()) {
             return PmxcfsDatabase{};
         }
         PmxcfsRows tree(std::move(rows));
         if (const Problem problem = tree.problem()) {
-            return totem::Unexpected{damaged(*problem)};
+            return std::unexpected{damaged(*problem)};
         }
         std::vector<std::string> notes;
         tree.rename_hidden(notes);
         auto state = imported_state(tree.take_entries());
         if (!state) {
-            return totem::Unexpected{damaged(to_string(state.error()))};
+            return std::unexpected{damaged(to_string(state.error()))};
         }
         if (const Problem problem = overlong_path(state->tree())) {
-            return totem::Unexpected{damaged(*problem)};
+            return std::unexpected{damaged(*problem)};
         }
         const bool altered = fails_checksum(state->tree());
         return PmxcfsDatabase{std::move(*state), std::move(notes), altered};
@@ -361,7 +361,7 @@ totem::Result<PmxcfsDatabase, StoreError> read_pmxcfs_database(const std::string
     try {
         return PmxcfsReader(path).read();
     } catch (const std::bad_alloc&) {
-        return totem::Unexpected{
+        return std::unexpected{
             StoreError{StoreErrorKind::kFailed, path + ": its files do not fit into memory"}};
     }
 }

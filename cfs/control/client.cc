@@ -12,17 +12,20 @@ namespace {
 
 using Kind = CallError::Kind;
 
-totem::Unexpected<CallError> call_failed(const std::string& path, std::chrono::seconds timeout) {
+std::unexpected<CallError> call_failed(const std::string& path, std::chrono::seconds timeout) {
     const int error = errno;
     if (error == ENOENT || error == ECONNREFUSED) {
-        return {{Kind::kNoServer, "cfsd does not listen on " + path +
-                                      ": start or restart it (systemctl restart cfsd)"}};
+        return std::unexpected{CallError{
+            Kind::kNoServer,
+            "cfsd does not listen on " + path + ": start or restart it (systemctl restart cfsd)"}};
     }
     if (error == EAGAIN) {
-        return {{Kind::kNoReply,
-                 "cfsd did not answer within " + std::to_string(timeout.count()) + " s"}};
+        return std::unexpected{
+            CallError{Kind::kNoReply,
+                      "cfsd did not answer within " + std::to_string(timeout.count()) + " s"}};
     }
-    return {{Kind::kNoReply, path + ": " + std::generic_category().message(error)}};
+    return std::unexpected{
+        CallError{Kind::kNoReply, path + ": " + std::generic_category().message(error)}};
 }
 
 }  // namespace
@@ -31,7 +34,7 @@ totem::Result<Reply, CallError> call(const std::string& socket_path, const Reque
                                      std::chrono::seconds timeout) {
     const auto address = Address::of(socket_path);
     if (!address) {
-        return totem::Unexpected{
+        return std::unexpected{
             CallError{Kind::kNoServer, "'" + socket_path + "' cannot be the path of a socket"}};
     }
     const totem::net::FileDescriptor socket(::socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0));
@@ -50,15 +53,15 @@ totem::Result<Reply, CallError> call(const std::string& socket_path, const Reque
         return call_failed(socket_path, timeout);
     }
     if (size == 0) {
-        return totem::Unexpected{CallError{Kind::kNoReply, "cfsd closed the connection"}};
+        return std::unexpected{CallError{Kind::kNoReply, "cfsd closed the connection"}};
     }
     bytes.resize(static_cast<std::size_t>(size));
     auto reply = decode_reply(bytes);
     if (!reply) {
-        return totem::Unexpected{CallError{Kind::kNoReply, reply.error().text}};
+        return std::unexpected{CallError{Kind::kNoReply, reply.error().text}};
     }
     if (!reply->error.empty()) {
-        return totem::Unexpected{CallError{Kind::kRefused, reply->error}};
+        return std::unexpected{CallError{Kind::kRefused, reply->error}};
     }
     return std::move(*reply);
 }

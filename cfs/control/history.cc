@@ -63,12 +63,12 @@ std::string encode(const HistoryPage& page) {
 
 totem::Result<HistoryPage, Error> decode_history_page(std::string_view bytes) {
     if (const std::string problem = shape_problem(bytes); !problem.empty()) {
-        return totem::Unexpected{Error{"invalid list of versions: " + problem}};
+        return std::unexpected{Error{"invalid list of versions: " + problem}};
     }
     try {
         return nlohmann::json::from_msgpack(bytes).get<HistoryPage>();
     } catch (const nlohmann::json::exception& error) {
-        return totem::Unexpected{Error{std::string("invalid list of versions: ") + error.what()}};
+        return std::unexpected{Error{std::string("invalid list of versions: ") + error.what()}};
     }
 }
 

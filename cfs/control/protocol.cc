@@ -47,21 +47,21 @@ std::string encode_json(const nlohmann::json& json) {
 template <typename Message>
 totem::Result<Message, Error> decode(std::string_view bytes, std::size_t bytes_max) {
     if (bytes.empty() || bytes.size() > bytes_max) {
-        return totem::Unexpected{
+        return std::unexpected{
             Error{"a control message must have 1 to " + std::to_string(bytes_max) + " bytes"}};
     }
     if (const auto format = static_cast<std::uint8_t>(bytes.front()); format != kFormat) {
-        return totem::Unexpected{Error{"a control message has format " + std::to_string(format) +
-                                       " instead of " + std::to_string(kFormat) +
-                                       ": run the same version of pvecm and cfsd on all nodes"}};
+        return std::unexpected{Error{"a control message has format " + std::to_string(format) +
+                                     " instead of " + std::to_string(kFormat) +
+                                     ": run the same version of pvecm and cfsd on all nodes"}};
     }
     if (const std::string problem = shape_problem(bytes.substr(1)); !problem.empty()) {
-        return totem::Unexpected{Error{"invalid control message: " + problem}};
+        return std::unexpected{Error{"invalid control message: " + problem}};
     }
     try {
         return nlohmann::json::from_msgpack(bytes.substr(1)).get<Message>();
     } catch (const nlohmann::json::exception& error) {
-        return totem::Unexpected{Error{std::string("invalid control message: ") + error.what()}};
+        return std::unexpected{Error{std::string("invalid control message: ") + error.what()}};
     }
 }
 

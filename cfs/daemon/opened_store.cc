@@ -40,11 +40,11 @@ totem::Result<OpenedStore, StoreError> open_store(const CommandLine& line,
     opened.store = std::make_unique<RepairingStore>(
         SqliteOptions{path.string(), line.backup_directory()}, report);
     if (auto failed = opened.store->open(in_cluster, opened.loaded.state, opened.loaded.promise)) {
-        return totem::Unexpected{std::move(*failed)};
+        return std::unexpected{std::move(*failed)};
     }
     auto backlog = BacklogFile(line.backlog_path()).open(*opened.store, line.backup_directory());
     if (!backlog) {
-        return totem::Unexpected{backlog.error()};
+        return std::unexpected{backlog.error()};
     }
     if (!backlog->warning.empty()) {
         report({StoreEvent::Kind::kBacklogUnused, backlog->warning});
@@ -54,7 +54,7 @@ totem::Result<OpenedStore, StoreError> open_store(const CommandLine& line,
     if (opened.replay.file == Replay::File::kFits) {
         auto state = load(content.image);
         if (!state) {
-            return totem::Unexpected{StoreError{
+            return std::unexpected{StoreError{
                 StoreErrorKind::kFailed, line.backlog_path() + ": " + to_string(state.error()) +
                                              ". Move it away, and start cfsd again"}};
         }

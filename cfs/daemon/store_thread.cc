@@ -10,11 +10,11 @@ namespace cfs {
 totem::Result<Loaded, StoreError> load_whole(Store& store) {
     auto stored = store.load();
     if (!stored) {
-        return totem::Unexpected{stored.error()};
+        return std::unexpected{stored.error()};
     }
     auto state = load(stored->image);
     if (!state) {
-        return totem::Unexpected{
+        return std::unexpected{
             StoreError{StoreErrorKind::kDamaged,
                        std::string("the database is damaged: ") + to_string(state.error())}};
     }

@@ -122,26 +122,26 @@ std::optional<bool> parse_debug(std::string_view text, std::uint64_t offset) {
     return text == "1\n";
 }
 
-totem::Result<Limits, std::string> parse_limits(std::string_view text, Limits present) {
+totem::Result<Limits> parse_limits(std::string_view text, Limits present) {
     text.remove_prefix(text.starts_with("\xEF\xBB\xBF") ? 3 : 0);
     if (!text.empty() && text.back() >= '0' && text.back() <= '9') {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "end the last line with a newline, since its number may be cut off"};
     }
     while (!text.empty()) {
         const std::size_t end = std::min(text.find('\n'), text.size());
         const std::string_view line = without_blanks(text.substr(0, end));
         if (!line.empty() && !take_limit(line, present)) {
-            return totem::Unexpected<std::string>{
+            return std::unexpected<std::string>{
                 "each line must be file_bytes, total_bytes, inodes or name_bytes, and a number "
                 "without a unit"};
         }
         text.remove_prefix(std::min(end + 1, text.size()));
     }
     if (!valid(present) || present.file_bytes_max > kFileBytesMax) {
-        return totem::Unexpected{"file_bytes must be at most " + std::to_string(kFileBytesMax) +
-                                 ", name_bytes from 1 to " + std::to_string(kNameBytesCeiling) +
-                                 ", and inodes at least 1"};
+        return std::unexpected{"file_bytes must be at most " + std::to_string(kFileBytesMax) +
+                               ", name_bytes from 1 to " + std::to_string(kNameBytesCeiling) +
+                               ", and inodes at least 1"};
     }
     return present;
 }

@@ -56,8 +56,7 @@ struct ViewEntry {
 [[nodiscard]] std::optional<bool> parse_debug(std::string_view text, std::uint64_t offset);
 // One write to .limits: whole lines "NAME NUMBER" in the words of limits_text(), put into
 // `present`. Its offset does not matter, since a shell writes line by line.
-[[nodiscard]] totem::Result<Limits, std::string> parse_limits(std::string_view text,
-                                                              Limits present);
+[[nodiscard]] totem::Result<Limits> parse_limits(std::string_view text, Limits present);
 [[nodiscard]] std::string limits_text(const Limits& limits);
 
 }  // namespace cfs

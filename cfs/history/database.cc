@@ -17,7 +17,6 @@ namespace cfs::file_history {
 namespace {
 
 using sqlite::Statement;
-using totem::Unexpected;
 
 constexpr std::uint64_t kHistoryApplicationId = 0x51555248;  // "QURH"
 // A row and its index entries take about this much, besides the path, which is in both.
@@ -158,7 +157,7 @@ StoreError Database::error(const char* what) const {
 Database::Result<std::unique_ptr<Database>> Database::open(const std::string& path,
                                                            const Retention& retention) {
     if (!sqlite::create_private_file(path) && errno != EEXIST) {
-        return Unexpected{sqlite::system_error(path, "cannot be created")};
+        return std::unexpected{sqlite::system_error(path, "cannot be created")};
     }
     std::unique_ptr<Database> database(new Database(path, retention));
     sqlite::treat_quota_as_full_disk();
@@ -166,10 +165,10 @@ Database::Result<std::unique_ptr<Database>> Database::open(const std::string& pa
     const int code = sqlite3_open_v2(path.c_str(), &handle, SQLITE_OPEN_READWRITE, nullptr);
     database->handle_ = std::make_unique<sqlite::Database>(handle);
     if (code != SQLITE_OK) {
-        return Unexpected{database->error("cannot be opened")};
+        return std::unexpected{database->error("cannot be opened")};
     }
     if (auto failed = database->prepare()) {
-        return Unexpected{std::move(*failed)};
+        return std::unexpected{std::move(*failed)};
     }
     return database;
 }
@@ -326,7 +325,7 @@ bool Database::prune_if_due(std::uint64_t now) {
 Database::Result<std::vector<std::uint64_t>> Database::search(const Search& search) {
     auto ids = search_ids(*handle_, search);
     if (!ids) {
-        return Unexpected{error("cannot be read")};
+        return std::unexpected{error("cannot be read")};
     }
     return std::move(*ids);
 }
@@ -338,7 +337,7 @@ Database::Result<std::vector<std::uint64_t>> Database::inexact_ids(std::uint64_t
         ids.push_back(row.number());
     }
     if (row.failed()) {
-        return Unexpected{error("cannot be read")};
+        return std::unexpected{error("cannot be read")};
     }
     return ids;
 }
@@ -350,7 +349,7 @@ Database::Result<std::uint64_t> Database::begins(std::uint64_t now) {
                   "WHERE source != 2 ORDER BY id LIMIT 1");
     const bool found = row.step();
     if (row.failed()) {
-        return Unexpected{error("cannot be read")};
+        return std::unexpected{error("cannot be read")};
     }
     return std::max(found ? row.number() : now, now - std::min(now, retention_.seconds));
 }
@@ -358,7 +357,7 @@ Database::Result<std::uint64_t> Database::begins(std::uint64_t now) {
 Database::Result<std::optional<StoredVersion>> Database::first_of(Statement& row) const {
     const bool found = row.step();
     if (row.failed()) {
-        return Unexpected{error("cannot be read")};
+        return std::unexpected{error("cannot be read")};
     }
     return found ? std::optional(read_version(row)) : std::nullopt;
 }
@@ -391,13 +390,13 @@ Database::Result<Content> Database::content(const Version& version) {
     Statement row(*handle_, "SELECT data FROM content WHERE id = ?");
     const bool found = row.bind(version.id).step();
     if (row.failed()) {
-        return Unexpected{error("cannot be read")};
+        return std::unexpected{error("cannot be read")};
     }
     const std::vector<std::byte> bytes = found ? row.blob() : std::vector<std::byte>{};
     last_read_ = bytes.empty() ? Content{} : Content{}.written({{0, bytes}});
     if (last_read_.digest() != version.after.digest) {
-        return Unexpected{StoreError{StoreErrorKind::kFailed,
-                                     path_ + ": the content of this version is damaged"}};
+        return std::unexpected{StoreError{StoreErrorKind::kFailed,
+                                          path_ + ": the content of this version is damaged"}};
     }
     return last_read_;
 }

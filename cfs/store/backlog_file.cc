@@ -49,8 +49,8 @@ totem::Result<BacklogFile::Opened, StoreError> BacklogFile::open(Store& store,
     auto stored = store.load();
     std::vector<std::byte> bytes;
     if (!stored || !read_backlog(path_, bytes)) {
-        return totem::Unexpected{stored ? sqlite::system_error(path_, "cannot be read")
-                                        : stored.error()};
+        return std::unexpected{stored ? sqlite::system_error(path_, "cannot be read")
+                                      : stored.error()};
     }
     const auto now = static_cast<std::uint64_t>(std::time(nullptr));
     Opened opened{replay_backlog(std::move(*stored), bytes, now), {}};

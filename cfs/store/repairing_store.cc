@@ -18,7 +18,6 @@ namespace {
 
 using std::chrono::steady_clock;
 using totem::Result;
-using totem::Unexpected;
 
 constexpr std::chrono::seconds kCheckEvery{1};
 constexpr std::chrono::seconds kMarkEvery{10};  // a new promise is synced with the next check
@@ -177,7 +176,7 @@ Result<Store::Committed, StoreError> RepairingStore::commit(const Batch& batch) 
     auto committed = change([&]() -> Result<Committed, StoreError> {
         // An adopted history can be shorter, and the mark must never be ahead.
         if (next < mark_ && !(mark_file_.write({next}) && mark_file_.sync())) {
-            return Unexpected{sqlite::system_error(mark_file_.path(), "cannot be written")};
+            return std::unexpected{sqlite::system_error(mark_file_.path(), "cannot be written")};
         }
         return store_->commit(batch);
     });
@@ -192,7 +191,7 @@ Result<Store::Committed, StoreError> RepairingStore::commit(const Batch& batch) 
 Result<std::vector<AsideHead>, StoreError> RepairingStore::asides() {
     const std::scoped_lock lock(mutex_);
     if (!store_) {
-        return Unexpected{StoreError{StoreErrorKind::kDamaged, damage_}};
+        return std::unexpected{StoreError{StoreErrorKind::kDamaged, damage_}};
     }
     return store_->asides();
 }
@@ -200,7 +199,7 @@ Result<std::vector<AsideHead>, StoreError> RepairingStore::asides() {
 Result<Aside, StoreError> RepairingStore::read_aside(std::uint64_t id) {
     const std::scoped_lock lock(mutex_);
     if (!store_) {
-        return Unexpected{StoreError{StoreErrorKind::kDamaged, damage_}};
+        return std::unexpected{StoreError{StoreErrorKind::kDamaged, damage_}};
     }
     return store_->read_aside(id);
 }
@@ -216,7 +215,7 @@ Result<Store::Committed, StoreError> RepairingStore::change(const Change& write)
     suspect_ = compare_stamps() || suspect_;
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
         if (const auto failed = repair_if_damaged()) {
-            return Unexpected{*failed};
+            return std::unexpected{*failed};
         }
         if (store_->disk_full()) {
             stamps_.back() = {};  // it is opened anew, with a new log
@@ -238,7 +237,8 @@ Result<Store::Committed, StoreError> RepairingStore::change(const Change& write)
             return result;
         }
     }
-    return Unexpected{StoreError{StoreErrorKind::kFailed, damage_ + ", again after each repair"}};
+    return std::unexpected{
+        StoreError{StoreErrorKind::kFailed, damage_ + ", again after each repair"}};
 }
 
 // Rewriting the same files, as HA does, needs no room once the log and the history have their full

@@ -19,7 +19,6 @@ namespace cfs {
 namespace {
 
 using Sentence = totem::Result<std::string, StoreError>;
-using totem::Unexpected;
 
 std::string damaged_name(const SqliteOptions& options) {
     return std::filesystem::path(options.path).filename().string() + ".damaged";
@@ -39,7 +38,7 @@ Sentence copy_saved_changes(SqliteStore& from, SqliteStore& to) {
         if (!aside) {
             all = false;
         } else if (const auto stored = to.restore_aside(head.id, *aside); !stored) {
-            return Unexpected{stored.error()};
+            return std::unexpected{stored.error()};
         }
     }
     return std::string(all ? "" : ". Saved divergent changes, if it had any, could not be read");
@@ -49,14 +48,14 @@ Sentence write_database(const SqliteOptions& options, const Store::Loaded& conte
                         SqliteStore* old) {
     auto store = SqliteStore::open(options);
     if (!store) {
-        return Unexpected{store.error()};
+        return std::unexpected{store.error()};
     }
     if (const auto stored = (*store)->commit(StoredState::as_batch(content)); !stored) {
-        return Unexpected{stored.error()};
+        return std::unexpected{stored.error()};
     }
     Sentence remark = old != nullptr ? copy_saved_changes(*old, **store) : Sentence(std::string());
     if (const auto failed = (*store)->checkpoint()) {
-        return Unexpected{*failed};
+        return std::unexpected{*failed};
     }
     return remark;
 }
@@ -69,7 +68,7 @@ Sentence move_to_backups(const SqliteOptions& options) {
     }
     bool moved = ::mkdir(directory.c_str(), S_IRWXU) == 0 || errno == EEXIST;
     if (!moved) {
-        return Unexpected{sqlite::system_error(directory, "cannot be created")};
+        return std::unexpected{sqlite::system_error(directory, "cannot be created")};
     }
     make_room_for_backup(directory, damaged_name(options));
     const std::string saved = new_backup_path(directory, damaged_name(options));
@@ -81,7 +80,7 @@ Sentence move_to_backups(const SqliteOptions& options) {
     }
     if (!moved || totem::host::sync_directory_of(saved) != 0 ||
         totem::host::sync_directory_of(options.path) != 0) {
-        return Unexpected{sqlite::system_error(options.path, "cannot be moved to " + saved)};
+        return std::unexpected{sqlite::system_error(options.path, "cannot be moved to " + saved)};
     }
     ::utimensat(AT_FDCWD, saved.c_str(), nullptr, 0);  // backups are ordered by this time
     return "The old one is now " + saved;
@@ -129,11 +128,11 @@ Sentence replace_database(const SqliteOptions& options, const Store::Loaded& con
         return moved;
     }
     if (std::rename(staged.c_str(), options.path.c_str()) != 0) {
-        return Unexpected{sqlite::system_error(options.path, "cannot be put in place")};
+        return std::unexpected{sqlite::system_error(options.path, "cannot be put in place")};
     }
     auto opened = SqliteStore::open(options);  // which syncs the directory
     if (!opened) {
-        return Unexpected{opened.error()};
+        return std::unexpected{opened.error()};
     }
     store = std::move(*opened);
     return *moved + *remark;
@@ -143,7 +142,7 @@ Sentence accept_older_state(SqliteOptions options) {
     MarkFile file(options.path);
     const auto marked = file.read();
     if (!marked && !sqlite::exists(options.path)) {
-        return Unexpected{
+        return std::unexpected{
             StoreError{StoreErrorKind::kFailed, options.path + ": there is no such database"}};
     }
     const StoreMark mark = marked ? marked->mark : StoreMark{};
@@ -162,7 +161,7 @@ Sentence accept_older_state(SqliteOptions options) {
         failed = open_remains(source, remains);
     }
     if (failed) {
-        return Unexpected{*failed};
+        return std::unexpected{*failed};
     }
     const Store::Loaded content =
         content_of(remains.state, promise_after_accepting(remains.promise, mark.promise));
@@ -170,7 +169,7 @@ Sentence accept_older_state(SqliteOptions options) {
         return done;
     }
     if (!file.write({mark_of(content.promise, remains.state.position())}) || !file.sync()) {
-        return Unexpected{sqlite::system_error(file.path(), "cannot be written")};
+        return std::unexpected{sqlite::system_error(file.path(), "cannot be written")};
     }
     const TreeView& tree = remains.state.tree();
     return content.image.records.empty()

@@ -20,8 +20,6 @@ namespace cfs::sqlite {
 
 namespace {
 
-using totem::Unexpected;
-
 // Of the header of a sqlite database: where our words stand, big-endian.
 constexpr std::size_t kHeaderBytes = 100;
 using Header = std::array<unsigned char, kHeaderBytes>;
@@ -245,24 +243,24 @@ bool create_private_file(const std::string& path) {
 totem::Result<Database, StoreError> open_for_writing(const std::string& path, bool accept_cut_log) {
     if (!exists(path)) {
         if (errno != ENOENT) {
-            return Unexpected{system_error(path, "cannot be accessed")};
+            return std::unexpected{system_error(path, "cannot be accessed")};
         }
         if (const auto failed = create(path)) {
-            return Unexpected{*failed};
+            return std::unexpected{*failed};
         }
     }
     if (const auto refused = check_ours(path)) {
-        return Unexpected{*refused};
+        return std::unexpected{*refused};
     }
     if (const LogCheck log = check_log(path + "-wal"); log.damaged && !accept_cut_log) {
-        return Unexpected{StoreError{StoreErrorKind::kDamaged,
-                                     path + "-wal: damaged: frame " +
-                                         std::to_string(log.frames + 1) +
-                                         " is invalid, and later transactions follow it"}};
+        return std::unexpected{StoreError{StoreErrorKind::kDamaged,
+                                          path + "-wal: damaged: frame " +
+                                              std::to_string(log.frames + 1) +
+                                              " is invalid, and later transactions follow it"}};
     }
     Database database = open_handle(path, SQLITE_OPEN_READWRITE);
     if (!database || !execute(database, kOpened)) {
-        return Unexpected{open_error(database, path, "cannot be opened")};
+        return std::unexpected{open_error(database, path, "cannot be opened")};
     }
     return database;
 }
@@ -288,7 +286,7 @@ totem::Result<Database, StoreError> open_for_reading(const std::string& path) {
     if (!database ||
         !execute(database, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA trusted_schema = OFF;") ||
         (!stored && !create_tables(database))) {
-        return Unexpected{error_of(database, path, "cannot be opened")};
+        return std::unexpected{error_of(database, path, "cannot be opened")};
     }
     return database;
 }

@@ -17,7 +17,7 @@ Cfsd::Result<bool> has_held_a_file(const FileHistory& history, const std::string
         return false;
     });
     if (!visited) {
-        return totem::Unexpected{visited.error()};
+        return std::unexpected{visited.error()};
     }
     return held;
 }

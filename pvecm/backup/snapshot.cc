@@ -17,7 +17,7 @@ Cfsd::Result<cfs::State> fetch_tree(const Cfsd& cfsd) {
     for (bool more = true; more;) {
         const auto page = cfsd.call(request);
         if (!page) {
-            return totem::Unexpected{page.error()};
+            return std::unexpected{page.error()};
         }
         stream += page->data;
         more = page->next > request.offset;
@@ -25,11 +25,11 @@ Cfsd::Result<cfs::State> fetch_tree(const Cfsd& cfsd) {
     }
     auto state = cfs::decode_tree_stream(stream);
     if (!state) {
-        return totem::Unexpected{cfs::control::Error{
+        return std::unexpected{cfs::control::Error{
             "cfsd sent an invalid snapshot: run the same version of pvecm and cfsd"}};
     }
     if (const auto problem = cfs::overlong_path(state->tree())) {
-        return totem::Unexpected{
+        return std::unexpected{
             cfs::control::Error{cfsd.mount() + ": " + *problem + ". Move or remove it first"}};
     }
     return std::move(*state);

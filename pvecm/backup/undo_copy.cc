@@ -96,17 +96,18 @@ void remove_oldest(std::ostream& err, const fs::path& newest, const fs::path& in
 }  // namespace
 }  // namespace undo_copy
 
-totem::Result<std::filesystem::path, std::string> save_undo_copy(
-    const Context& context, const cfs::TreeView& tree, const std::filesystem::path& in_use) {
+totem::Result<std::filesystem::path> save_undo_copy(const Context& context,
+                                                    const cfs::TreeView& tree,
+                                                    const std::filesystem::path& in_use) {
     // All commands that make a backup in that directory hold it.
     const auto lock = LocalLock::take(context.lock_path);
     if (!lock) {
-        return totem::Unexpected{lock.error()};
+        return std::unexpected{lock.error()};
     }
     const std::filesystem::path directory = membership::LocalState(context, context.key_path)
                                                 .new_backup_path(std::string(undo_copy::kReason));
     if (auto error = undo_copy::write_directory(tree, directory)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     std::filesystem::path file = directory / undo_copy::kFileName;
     undo_copy::remove_oldest(context.err, file, in_use);

@@ -70,9 +70,9 @@ class DeviceRepair {
     [[nodiscard]] Error run() {
         StagedChange change{context_, "qdevice repair"};
         const auto cluster = ClusterNodes::read(context_);
-        auto draft = cluster ? ConfigChange::begin(context_) : totem::Unexpected{cluster.error()};
+        auto draft = cluster ? ConfigChange::begin(context_) : std::unexpected{cluster.error()};
         const auto seen =
-            draft ? observe(context_, cluster->config) : totem::Unexpected{draft.error()};
+            draft ? observe(context_, cluster->config) : std::unexpected{draft.error()};
         if (!seen) {
             return seen.error();
         }

@@ -79,13 +79,13 @@ Reply read_device_store() {
         }
         auto bytes = read_text(at->path());
         if (!bytes) {
-            return totem::Unexpected{bytes.error()};
+            return std::unexpected{bytes.error()};
         }
         files.set(std::string{kStoreFileField} + at->path().filename().string(), std::move(*bytes));
     }
     if (error) {
-        return totem::Unexpected{std::string{"cannot read '"} + kDeviceStore + "' - " +
-                                 error.message()};
+        return std::unexpected{std::string{"cannot read '"} + kDeviceStore + "' - " +
+                               error.message()};
     }
     if (has_device_certificates()) {
         files.set("certificates", "1");

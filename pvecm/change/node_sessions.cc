@@ -9,7 +9,6 @@ namespace pvecm {
 
 namespace config = totem::config;
 using totem::Result;
-using totem::Unexpected;
 
 namespace {
 
@@ -23,9 +22,8 @@ std::vector<std::string> all_targets(Context& context, const config::ResolvedNod
     return login_targets(context, node.name, addresses);
 }
 
-Result<std::vector<std::string>, std::string> ssh_targets(Context& context,
-                                                          const config::ResolvedNode& node,
-                                                          const std::string& network) {
+Result<std::vector<std::string>> ssh_targets(Context& context, const config::ResolvedNode& node,
+                                             const std::string& network) {
     if (network.empty()) {
         return all_targets(context, node);
     }
@@ -33,13 +31,13 @@ Result<std::vector<std::string>, std::string> ssh_targets(Context& context,
     const auto subnet = config::IpAddress::parse(network.substr(0, slash));
     const auto prefix = parse_decimal(network.substr(slash + 1));
     if (!subnet || !prefix || *prefix > (subnet->is_v4() ? 32U : 128U)) {
-        return Unexpected{"network: '" + network + "' is not a CIDR such as 192.0.2.0/24"};
+        return std::unexpected{"network: '" + network + "' is not a CIDR such as 192.0.2.0/24"};
     }
     const auto found = std::ranges::find_if(node.addresses, [&](const auto& one) {
         return one.same_network(*subnet, static_cast<unsigned>(*prefix));
     });
     if (found == node.addresses.end()) {
-        return Unexpected{"node " + label_of(node) + " has no ring address in " + network};
+        return std::unexpected{"node " + label_of(node) + " has no ring address in " + network};
     }
     return std::vector{found->to_string()};
 }
@@ -60,15 +58,15 @@ std::optional<std::string> check_identity(RemoteHost& reached, const ClusterNode
 
 }  // namespace
 
-Result<config::ClusterConfig, std::string> installed_config(Context& context) {
+Result<config::ClusterConfig> installed_config(Context& context) {
     const auto text = read_text(context.config.path());
     if (!text) {
-        return Unexpected{context.config.exists() ? text.error()
-                                                  : "Node not in a cluster. Aborting."};
+        return std::unexpected{context.config.exists() ? text.error()
+                                                       : "Node not in a cluster. Aborting."};
     }
     auto loaded = candidate_of(context, *text, context.config.path()).loaded;
     if (!loaded.config) {
-        return Unexpected{to_string(loaded.problems.front())};
+        return std::unexpected{to_string(loaded.problems.front())};
     }
     return std::move(*loaded.config);
 }
@@ -96,25 +94,24 @@ std::string node_name_of(Context& context, const std::string& target) {
     return target;
 }
 
-Result<RemoteHost, std::string> log_in_anywhere(Context& context,
-                                                const config::ResolvedNode& node) {
+Result<RemoteHost> log_in_anywhere(Context& context, const config::ResolvedNode& node) {
     return log_in_to_node(context, label_of(node), all_targets(context, node));
 }
 
-Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
+Result<ClusterNodes> ClusterNodes::read(Context& context) {
     auto installed = installed_config(context);
     if (!installed) {
-        return Unexpected{installed.error()};
+        return std::unexpected{installed.error()};
     }
     const auto view = context.cluster.look();
     if (!view) {
-        return Unexpected{view.error().text};
+        return std::unexpected{view.error().text};
     }
     auto options = resolve_options();
     options.local_node = view->self;
     auto resolved = resolve(*installed, context.host.facts_for(*installed), options);
     if (!resolved.config) {
-        return Unexpected{to_string(resolved.problems.front())};
+        return std::unexpected{to_string(resolved.problems.front())};
     }
     ClusterNodes cluster{std::move(*installed), std::move(resolved.config->nodes), {}};
     std::ranges::stable_partition(cluster.nodes,
@@ -128,12 +125,11 @@ Result<ClusterNodes, std::string> ClusterNodes::read(Context& context) {
     return cluster;
 }
 
-Result<RemoteHost, std::string> log_in_to_member(Context& context, const ClusterNodes& cluster,
-                                                 const config::ResolvedNode& node,
-                                                 const MemberLogin& login) {
+Result<RemoteHost> log_in_to_member(Context& context, const ClusterNodes& cluster,
+                                    const config::ResolvedNode& node, const MemberLogin& login) {
     const auto targets = ssh_targets(context, node, login.network);
     if (!targets) {
-        return Unexpected{targets.error()};
+        return std::unexpected{targets.error()};
     }
     const auto check = [&](RemoteHost& reached) { return check_identity(reached, cluster, node); };
     return node.id == cluster.nodes.front().id
@@ -141,26 +137,27 @@ Result<RemoteHost, std::string> log_in_to_member(Context& context, const Cluster
                : log_in_to_node(context, label_of(node), *targets, check, login.key_only);
 }
 
-Result<NodeSessions, std::string> NodeSessions::open(Context& context, const ClusterNodes& cluster,
-                                                     const std::string& network) {
+Result<NodeSessions> NodeSessions::open(Context& context, const ClusterNodes& cluster,
+                                        const std::string& network) {
     NodeSessions sessions;
     for (const config::ResolvedNode& node : cluster.nodes) {
         auto host = log_in_to_member(context, cluster, node, {network});
         if (!host) {
-            return Unexpected{host.error()};
+            return std::unexpected{host.error()};
         }
         sessions.hosts_.push_back(std::move(*host));
     }
     return sessions;
 }
 
-Result<std::vector<Message>, std::string> NodeSessions::call_all(
-    std::string_view request, const Message& arguments, std::chrono::milliseconds timeout) {
+Result<std::vector<Message>> NodeSessions::call_all(std::string_view request,
+                                                    const Message& arguments,
+                                                    std::chrono::milliseconds timeout) {
     std::vector<Message> replies;
     for (RemoteHost& host : hosts_) {
         Reply reply = host.call(request, arguments, timeout);
         if (!reply) {
-            return Unexpected{reply.error()};
+            return std::unexpected{reply.error()};
         }
         replies.push_back(std::move(*reply));
     }
@@ -170,7 +167,7 @@ Result<std::vector<Message>, std::string> NodeSessions::call_all(
 Reply answer_node_identity(Context& context, const Message& /*request*/, Channel& /*caller*/) {
     const auto cluster = ClusterNodes::read(context);
     if (!cluster) {
-        return Unexpected{cluster.error()};
+        return std::unexpected{cluster.error()};
     }
     return Message{{"cluster", cluster->config.totem.cluster_name},
                    {"id", std::to_string(raw(cluster->nodes.front().id))}};

@@ -17,39 +17,40 @@ struct ClusterNodes {
     std::vector<totem::config::ResolvedNode> nodes;  // this one first
     reconfig::change::Nodes offline;
 
-    [[nodiscard]] static totem::Result<ClusterNodes, std::string> read(Context& context);
+    [[nodiscard]] static totem::Result<ClusterNodes> read(Context& context);
 };
 
 // This node's corosync.conf.
-[[nodiscard]] totem::Result<totem::config::ClusterConfig, std::string> installed_config(
-    Context& context);
+[[nodiscard]] totem::Result<totem::config::ClusterConfig> installed_config(Context& context);
 
 // The name of the listed node that a host name or address stands for; otherwise `target` itself.
 [[nodiscard]] std::string node_name_of(Context& context, const std::string& target);
 
 // Tries each of the node's login_targets().
-[[nodiscard]] totem::Result<RemoteHost, std::string> log_in_anywhere(
-    Context& context, const totem::config::ResolvedNode& node);
+[[nodiscard]] totem::Result<RemoteHost> log_in_anywhere(Context& context,
+                                                        const totem::config::ResolvedNode& node);
 
 struct MemberLogin {
     std::string network = {};  // see NodeSessions::open()
     bool key_only = false;     // ssh asks nothing
 };
 // A session with one of the cluster's nodes, which may be this one.
-[[nodiscard]] totem::Result<RemoteHost, std::string> log_in_to_member(
-    Context& context, const ClusterNodes& cluster, const totem::config::ResolvedNode& node,
-    const MemberLogin& login);
+[[nodiscard]] totem::Result<RemoteHost> log_in_to_member(Context& context,
+                                                         const ClusterNodes& cluster,
+                                                         const totem::config::ResolvedNode& node,
+                                                         const MemberLogin& login);
 
 class NodeSessions {
   public:
     // Logs in with the caller's ssh: to a node's address in `network` (a CIDR) if that is given,
     // otherwise to the first of its login_targets() that leads to it.
-    [[nodiscard]] static totem::Result<NodeSessions, std::string> open(
-        Context& context, const ClusterNodes& cluster, const std::string& network = {});
+    [[nodiscard]] static totem::Result<NodeSessions> open(Context& context,
+                                                          const ClusterNodes& cluster,
+                                                          const std::string& network = {});
 
     [[nodiscard]] std::vector<RemoteHost>& hosts() { return hosts_; }
     // One node after the other, until the first error.
-    [[nodiscard]] totem::Result<std::vector<Message>, std::string> call_all(
+    [[nodiscard]] totem::Result<std::vector<Message>> call_all(
         std::string_view request, const Message& arguments = {},
         std::chrono::milliseconds timeout = RemoteHost::kReplyTimeout);
 

@@ -83,18 +83,17 @@ change::Layout layout_of(Context& context, const std::string& text) {
     return layout;
 }
 
-totem::Result<change::Observation, std::string> observe(Context& context,
-                                                        const config::ClusterConfig& running) {
+totem::Result<change::Observation> observe(Context& context, const config::ClusterConfig& running) {
     // In this order, so that the votes are at least as new as the versions.
     const auto versions = context.cluster.keys("runtime.members.");
     const auto view = context.cluster.look();
     if (!view) {
-        return totem::Unexpected{view.error().text};
+        return std::unexpected{view.error().text};
     }
     const bool knet = running.totem.transport == config::Transport::kKnet;
     const auto paths = context.cluster.keys(knet ? "stats.knet." : "stats.path.");
     if (!versions) {
-        return totem::Unexpected{versions.error().text};
+        return std::unexpected{versions.error().text};
     }
     const nlohmann::json files = replica_status(context);
     const bool lowered = view->sums.highest_expected < view->configured_votes;

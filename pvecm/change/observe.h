@@ -13,7 +13,7 @@ namespace pvecm {
 [[nodiscard]] reconfig::change::Layout layout_of(Context& context, const std::string& text);
 
 // `running` is the configuration in use.
-[[nodiscard]] totem::Result<reconfig::change::Observation, std::string> observe(
+[[nodiscard]] totem::Result<reconfig::change::Observation> observe(
     Context& context, const totem::config::ClusterConfig& running);
 
 // Whether this node's cfsd runs in local mode, where it ignores the cluster.

@@ -15,8 +15,6 @@
 
 namespace pvecm {
 
-using totem::Unexpected;
-
 namespace {
 
 constexpr const char* kDeviceTool = "corosync-qdevice-net-certutil";
@@ -63,13 +61,12 @@ quiet corosync-qnetd-certutil -s -c "$request" -n "$name"
 result "$db/cluster-$name.crt"
 )";
 
-totem::Result<std::string, std::string> run_on_arbiter(const std::string& host,
-                                                       std::string_view script,
-                                                       const std::string& input) {
+totem::Result<std::string> run_on_arbiter(const std::string& host, std::string_view script,
+                                          const std::string& input) {
     const totem::net::FileDescriptor in(::memfd_create("in", MFD_CLOEXEC));
     const totem::net::FileDescriptor out(::memfd_create("out", MFD_CLOEXEC));
     if (!out.valid() || ::pwrite(in.get(), input.data(), input.size(), 0) != std::ssize(input)) {
-        return Unexpected<std::string>{"cannot create a temporary file"};
+        return std::unexpected<std::string>{"cannot create a temporary file"};
     }
     auto child = totem::process::ChildProcess::start(
         {"ssh", "-T", "-o", "ConnectTimeout=10", "-l", "root", "--", host,
@@ -79,13 +76,14 @@ totem::Result<std::string, std::string> run_on_arbiter(const std::string& host,
          .new_session =
              dialog::controlling_terminal() == dialog::ControllingTerminal::kUnattended});
     if (!child) {
-        return Unexpected{child.error()};
+        return std::unexpected{child.error()};
     }
     if (const auto status = child->wait(std::chrono::minutes{5}); status != 0) {
-        return Unexpected{"preparing the qnetd server " + host +
-                          (status == kScriptHasFailed
-                               ? " failed for the reason above"
-                               : " over ssh failed. Without root's ssh there, add: -archive FILE")};
+        return std::unexpected{
+            "preparing the qnetd server " + host +
+            (status == kScriptHasFailed
+                 ? " failed for the reason above"
+                 : " over ssh failed. Without root's ssh there, add: -archive FILE")};
     }
     auto output = read_text("/proc/self/fd/" + std::to_string(out.get()));
     if (!output) {
@@ -94,9 +92,9 @@ totem::Result<std::string, std::string> run_on_arbiter(const std::string& host,
     const std::size_t first = output->find(kResultMark);
     const std::size_t last = output->rfind(kResultMark);
     if (first == last) {
-        return Unexpected{"the qnetd server " + host +
-                          " sent no certificate. Check that 'ssh root@" + host +
-                          " echo ok' prints ok"};
+        return std::unexpected{"the qnetd server " + host +
+                               " sent no certificate. Check that 'ssh root@" + host +
+                               " echo ok' prints ok"};
     }
     return output->substr(0, last).substr(first + kResultMark.size());
 }
@@ -109,7 +107,7 @@ Reply run_device_tool(std::vector<std::string> words, const std::string& input,
     if (!input.empty()) {
         remove_file(file);
         if (auto error = create_file(file, 0600, std::as_bytes(std::span{input}))) {
-            return Unexpected{std::move(*error)};
+            return std::unexpected{std::move(*error)};
         }
         words.insert(words.end(), {"-c", file});
     }
@@ -118,12 +116,12 @@ Reply run_device_tool(std::vector<std::string> words, const std::string& input,
     if (data && !result.empty()) {
         data = read_text(std::string{kDeviceStore} + '/' + result);
     }
-    return data ? Reply{Message{{"data", *data}}} : Unexpected{data.error()};
+    return data ? Reply{Message{{"data", *data}}} : std::unexpected{data.error()};
 }
 
 Reply device_state() {
     if (!has_device_package()) {
-        return Unexpected<std::string>{"install the package corosync-qdevice there"};
+        return std::unexpected<std::string>{"install the package corosync-qdevice there"};
     }
     return has_device_store() ? Message{{"store", "1"}} : Message{};
 }
@@ -157,7 +155,7 @@ Reply inspect_device(Host& host, const std::string& qnetd) {
 }
 
 Reply reply_of_step(const std::optional<std::string>& error) {
-    return error ? Reply{Unexpected{*error}} : Message{};
+    return error ? Reply{std::unexpected{*error}} : Message{};
 }
 
 std::optional<std::string> stop_device(Context& context) {
@@ -193,7 +191,7 @@ Reply install_without_device(Context& context, const std::string& text) {
     const std::string path = context.config.path();
     const auto present = read_text(path);
     if (!present) {
-        return Unexpected{present.error()};
+        return std::unexpected{present.error()};
     }
     const auto problems = examine_successor(context, *present, text, path).problems;
     // As a mere edit, the file would lose against a node that returns and gets the device's vote.
@@ -201,18 +199,17 @@ Reply install_without_device(Context& context, const std::string& text) {
                                                path, totem::host::committed_path(path), text)
                                          : to_string(problems.front());
     error = error.empty() ? totem::host::replace_config_file(path, text, "pvecm") : error;
-    return error.empty() ? Reply{Message{}} : Unexpected{error};
+    return error.empty() ? Reply{Message{}} : std::unexpected{error};
 }
 
 }  // namespace
 
-totem::Result<std::string, std::string> qnetd_authority(const std::string& host) {
+totem::Result<std::string> qnetd_authority(const std::string& host) {
     return run_on_arbiter(host, kAuthorityScript, {});
 }
 
-totem::Result<std::string, std::string> qnetd_sign(const std::string& host,
-                                                   const std::string& cluster_name,
-                                                   const std::string& request) {
+totem::Result<std::string> qnetd_sign(const std::string& host, const std::string& cluster_name,
+                                      const std::string& request) {
     return run_on_arbiter(host, kSignScript, cluster_name + '\n' + request);
 }
 
@@ -254,7 +251,7 @@ Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*c
         return run_device_tool({"-M"}, data, "qdevice-net-node.p12");
     }
     if (step != "start") {
-        return Unexpected{"unknown step '" + step + '\''};
+        return std::unexpected{"unknown step '" + step + '\''};
     }
     const auto error = context.daemons.start(Daemon::kQdevice);
     return reply_of_step(error ? error : context.daemons.set_enabled(Daemon::kQdevice, true));

@@ -15,11 +15,11 @@ inline constexpr auto kDeviceStepTimeout = kDeviceToolTimeout + RemoteHost::kRep
 
 // Creates the arbiter's certificate authority if it has none, and returns its certificate. Fails if
 // corosync-qnetd is not running.
-[[nodiscard]] totem::Result<std::string, std::string> qnetd_authority(const std::string& host);
+[[nodiscard]] totem::Result<std::string> qnetd_authority(const std::string& host);
 // The cluster's certificate for a signing request.
-[[nodiscard]] totem::Result<std::string, std::string> qnetd_sign(const std::string& host,
-                                                                 const std::string& cluster_name,
-                                                                 const std::string& request);
+[[nodiscard]] totem::Result<std::string> qnetd_sign(const std::string& host,
+                                                    const std::string& cluster_name,
+                                                    const std::string& request);
 
 // Whether this node has corosync-qdevice.
 [[nodiscard]] bool has_device_package();

@@ -62,29 +62,29 @@ QnetdArchive::Result<std::string> run_with_files(const std::string& directory,
     for (const auto& [name, text] : files) {
         if (auto error = create_file(std::filesystem::path(directory) / name, kQnetdArchiveMode,
                                      std::as_bytes(std::span(text)))) {
-            return totem::Unexpected{std::move(*error)};
+            return std::unexpected{std::move(*error)};
         }
     }
     auto ended =
         run_for_output({"sh", "-ec", "cd \"$0\"" + script, directory}, std::chrono::minutes{5});
     if (!ended || ended->status == 0) {
-        return ended ? read_text(directory + "/result") : totem::Unexpected{ended.error()};
+        return ended ? read_text(directory + "/result") : std::unexpected{ended.error()};
     }
     ended->output.erase(ended->output.find_last_not_of('\n') + 1);
-    return totem::Unexpected{ended->status ? ended->output : "certutil got timeout"};
+    return std::unexpected{ended->status ? ended->output : "certutil got timeout"};
 }
 
 // Runs `script` in a private directory in memory that has `files`, and returns its file "result".
 QnetdArchive::Result<std::string> run_certutil(const std::string& script,
                                                const std::map<std::string, std::string>& files) {
     if (!run_to_end({"sh", "-c", "command -v certutil"}, std::chrono::minutes{1})) {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "certutil is missing: install the package corosync-qdevice on all nodes"};
     }
     std::string directory = "/run/pvecm-qnetd-XXXXXX";
     if (::mkdtemp(directory.data()) == nullptr) {
-        return totem::Unexpected{"cannot create a directory in /run - " +
-                                 std::generic_category().message(errno)};
+        return std::unexpected{"cannot create a directory in /run - " +
+                               std::generic_category().message(errno)};
     }
     // The directory will hold keys, so a signal ends the program only after it is removed.
     sigset_t ending{};
@@ -180,14 +180,14 @@ std::string unpack_instructions(const std::string& host, const std::string& path
 QnetdArchive::Result<QnetdArchive> QnetdArchive::read(const std::string& path) {
     auto bytes = read_text(path);
     if (!bytes) {
-        return totem::Unexpected{bytes.error()};
+        return std::unexpected{bytes.error()};
     }
     auto authority = run_certutil(std::string{kUnpackDatabase} + std::string{kExportAuthority},
                                   {{"archive", *bytes}});
     if (!authority) {
-        return totem::Unexpected{"cannot use '" + path +
-                                 "' as a tar archive of qnetd's directory nssdb:\n" +
-                                 authority.error()};
+        return std::unexpected{"cannot use '" + path +
+                               "' as a tar archive of qnetd's directory nssdb:\n" +
+                               authority.error()};
     }
     return QnetdArchive{std::move(*bytes), std::move(*authority)};
 }
@@ -197,19 +197,19 @@ QnetdArchive::Result<QnetdArchive> QnetdArchive::open(const Context& context,
     struct stat status {};
     if (::lstat(path.c_str(), &status) != 0) {
         const auto error = write_new_archive(context, path);
-        return error ? totem::Unexpected{*error} : read(path);
+        return error ? std::unexpected{*error} : read(path);
     }
     // Another user could have put an authority of their own there.
     if (!S_ISREG(status.st_mode) || status.st_uid != ::geteuid() ||
         status.st_size > kQnetdArchiveBytesMax) {
-        return totem::Unexpected{"-archive: '" + path +
-                                 "' must be a new name, or a file of root's of at most 1 MiB"};
+        return std::unexpected{"-archive: '" + path +
+                               "' must be a new name, or a file of root's of at most 1 MiB"};
     }
     auto archive = read(path);
     if (archive && (status.st_mode & (S_IRWXG | S_IRWXO)) != 0 &&
         ::chmod(path.c_str(), kQnetdArchiveMode) != 0) {
-        return totem::Unexpected{"cannot make '" + path + "' private - " +
-                                 std::generic_category().message(errno)};
+        return std::unexpected{"cannot make '" + path + "' private - " +
+                               std::generic_category().message(errno)};
     }
     if (archive) {
         report_reuse(context, path);

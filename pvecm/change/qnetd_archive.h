@@ -15,7 +15,7 @@ namespace pvecm {
 class QnetdArchive {
   public:
     template <typename Value>
-    using Result = totem::Result<Value, std::string>;
+    using Result = totem::Result<Value>;
 
     // The archive at `path`. If there is none, it writes the cluster's there, or else a new one.
     [[nodiscard]] static Result<QnetdArchive> open(const Context& context, const std::string& path);

@@ -14,14 +14,13 @@ namespace {
 
 constexpr std::size_t kQnetdReplyBytesMax = 4096;
 
-totem::Result<totem::net::FileDescriptor, std::string> connect_to_qnetd(const QnetdAddress& qnetd) {
+totem::Result<totem::net::FileDescriptor> connect_to_qnetd(const QnetdAddress& qnetd) {
     addrinfo hints{};
     hints.ai_socktype = SOCK_STREAM;
     addrinfo* found = nullptr;
     if (const int error = ::getaddrinfo(qnetd.host.c_str(), qnetd.port.c_str(), &hints, &found);
         error != 0) {
-        return totem::Unexpected{"its name does not resolve: " +
-                                 std::string{::gai_strerror(error)}};
+        return std::unexpected{"its name does not resolve: " + std::string{::gai_strerror(error)}};
     }
     const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owned(found, &::freeaddrinfo);
     const timeval limit{5, 0};
@@ -36,8 +35,8 @@ totem::Result<totem::net::FileDescriptor, std::string> connect_to_qnetd(const Qn
         }
         error = errno == EINPROGRESS ? ETIMEDOUT : errno;
     }
-    return totem::Unexpected{"TCP port " + qnetd.port +
-                             " does not answer: " + std::generic_category().message(error)};
+    return std::unexpected{"TCP port " + qnetd.port +
+                           " does not answer: " + std::generic_category().message(error)};
 }
 
 // Removes it from the front of `bytes`, as far as it is there.
@@ -68,17 +67,16 @@ std::string QnetdLine::number(std::uint32_t value, std::size_t bytes) {
     return text;
 }
 
-totem::Result<QnetdLine, std::string> QnetdLine::open(const QnetdAddress& qnetd,
-                                                      const std::string& cluster) {
+totem::Result<QnetdLine> QnetdLine::open(const QnetdAddress& qnetd, const std::string& cluster) {
     auto socket = connect_to_qnetd(qnetd);
     if (!socket) {
-        return totem::Unexpected{socket.error()};
+        return std::unexpected{socket.error()};
     }
     QnetdLine line(std::move(*socket));
     const auto reply = line.ask({Type::kPreinit, {{Option::kClusterName, cluster}}});
     if (!reply || reply->type != Type::kPreinitReply) {
-        return totem::Unexpected{"TCP port " + qnetd.port +
-                                 " is open, but no corosync-qnetd answers there"};
+        return std::unexpected{"TCP port " + qnetd.port +
+                               " is open, but no corosync-qnetd answers there"};
     }
     return line;
 }

@@ -39,8 +39,8 @@ class QnetdLine {
     [[nodiscard]] static std::string number(std::uint32_t value, std::size_t bytes);
 
     // The error is a clause.
-    [[nodiscard]] static totem::Result<QnetdLine, std::string> open(const QnetdAddress& qnetd,
-                                                                    const std::string& cluster);
+    [[nodiscard]] static totem::Result<QnetdLine> open(const QnetdAddress& qnetd,
+                                                       const std::string& cluster);
 
     // Without a certificate and its key, qnetd breaks off. It has sent its own certificate by then.
     // Returns the error, as a clause.

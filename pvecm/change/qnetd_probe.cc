@@ -64,14 +64,13 @@ std::string signing_request(const std::string& cluster, EVP_PKEY* key) {
 }
 
 // The same over TLS, with a certificate whose key is forgotten afterwards.
-totem::Result<std::string, std::string> answer_over_tls(const QnetdAddress& qnetd,
-                                                        const std::string& cluster,
-                                                        const SignRequest& sign) {
+totem::Result<std::string> answer_over_tls(const QnetdAddress& qnetd, const std::string& cluster,
+                                           const SignRequest& sign) {
     const std::unique_ptr<EVP_PKEY, decltype(&::EVP_PKEY_free)> key(
         ::EVP_PKEY_Q_keygen(nullptr, nullptr, "RSA", std::size_t{2048}), &::EVP_PKEY_free);
     const std::string request = key ? signing_request(cluster, key.get()) : "";
     if (request.empty()) {
-        return totem::Unexpected<std::string>{"OpenSSL cannot make a signing request"};
+        return std::unexpected<std::string>{"OpenSSL cannot make a signing request"};
     }
     auto der = sign(request);
     if (!der) {
@@ -82,7 +81,7 @@ totem::Result<std::string, std::string> answer_over_tls(const QnetdAddress& qnet
     const QnetdCertificate certificate(::d2i_X509_bio(bytes.get(), nullptr), &::X509_free);
     auto line = QnetdLine::open(qnetd, cluster);
     if (const auto error = line ? line->start_tls(certificate.get(), key.get()) : line.error()) {
-        return totem::Unexpected{"cannot ask qnetd for its clusters: " + *error};
+        return std::unexpected{"cannot ask qnetd for its clusters: " + *error};
     }
     return answer_to_a_stranger(*line);
 }
@@ -105,15 +104,15 @@ std::optional<std::string> check_qnetd(const QnetdAddress& qnetd, const std::str
     return std::nullopt;
 }
 
-totem::Result<bool, std::string> qnetd_serves(const QnetdAddress& qnetd, const std::string& cluster,
-                                              const SignRequest& sign) {
+totem::Result<bool> qnetd_serves(const QnetdAddress& qnetd, const std::string& cluster,
+                                 const SignRequest& sign) {
     auto line = QnetdLine::open(qnetd, cluster);
-    totem::Result<std::string, std::string> answer = line ? answer_to_a_stranger(*line) : "";
+    totem::Result<std::string> answer = line ? answer_to_a_stranger(*line) : "";
     if (sign && *answer == QnetdLine::number(kQnetdRequiresTls, 2)) {
         answer = answer_over_tls(qnetd, cluster, sign);
     }
     if (!answer) {
-        return totem::Unexpected{answer.error()};
+        return std::unexpected{answer.error()};
     }
     return *answer == QnetdLine::number(kQnetdHasOtherTieBreaker, 2);
 }

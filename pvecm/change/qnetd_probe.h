@@ -26,12 +26,12 @@ inline constexpr const char* kQnetdHasOtherDatabase =
                                                      const std::string& authority);
 
 // Returns the certificate for a signing request. Both are in DER format.
-using SignRequest = std::function<totem::Result<std::string, std::string>(const std::string&)>;
+using SignRequest = std::function<totem::Result<std::string>(const std::string&)>;
 
 // Whether a node of a cluster of that name is connected there. A qnetd that does not answer has
 // none. Without `sign`, neither has one that requires TLS.
-[[nodiscard]] totem::Result<bool, std::string> qnetd_serves(const QnetdAddress& qnetd,
-                                                            const std::string& cluster,
-                                                            const SignRequest& sign = {});
+[[nodiscard]] totem::Result<bool> qnetd_serves(const QnetdAddress& qnetd,
+                                               const std::string& cluster,
+                                               const SignRequest& sign = {});
 
 }  // namespace pvecm

@@ -17,7 +17,6 @@ namespace pvecm {
 
 namespace change = reconfig::change;
 using change::Obstacle;
-using totem::Unexpected;
 
 namespace {
 
@@ -201,7 +200,7 @@ Error StagedChange::run_steps() {
     }
 }
 
-totem::Result<change::Action, std::string> StagedChange::await_action() {
+totem::Result<change::Action> StagedChange::await_action() {
     using Clock = std::chrono::steady_clock;
     constexpr std::chrono::milliseconds kPause{50};
     // Each kind has its own timeout, since a node that leaves and returns passes through several.
@@ -210,12 +209,12 @@ totem::Result<change::Action, std::string> StagedChange::await_action() {
         const auto began = Clock::now();
         const auto seen = observe(context_, running_);
         if (!seen) {
-            return Unexpected{seen.error()};
+            return std::unexpected{seen.error()};
         }
         seen_ = *seen;
         change::Action action = change_->next(*seen);
         if (const auto* refuse = std::get_if<change::Refuse>(&action)) {
-            return Unexpected{obstacle_text(context_, refuse->why, options_.request, names_)};
+            return std::unexpected{obstacle_text(context_, refuse->why, options_.request, names_)};
         }
         const auto* wait = std::get_if<change::Wait>(&action);
         const auto* expect = std::get_if<change::SetExpected>(&action);
@@ -223,11 +222,11 @@ totem::Result<change::Action, std::string> StagedChange::await_action() {
             return action;
         }
         if (Error error = expect != nullptr ? set_expected(expect->votes, *seen) : std::nullopt) {
-            return Unexpected{std::move(*error)};
+            return std::unexpected{std::move(*error)};
         }
         const Obstacle obstacle = wait != nullptr ? wait->why : Obstacle{Obstacle::Kind::kNoQuorum};
         if (waited[obstacle.kind] >= timeout_for(obstacle.kind)) {
-            return Unexpected{obstacle_text(context_, obstacle, options_.request, names_)};
+            return std::unexpected{obstacle_text(context_, obstacle, options_.request, names_)};
         }
         std::this_thread::sleep_for(kPause);
         waited[obstacle.kind] += Clock::now() - began;

@@ -86,7 +86,7 @@ class StagedChange {
     // Takes or renews the lock, and checks that no other change has written the file.
     [[nodiscard]] Error hold_lock();
     // Observes and waits until the action is a Write or Done.
-    [[nodiscard]] totem::Result<reconfig::change::Action, std::string> await_action();
+    [[nodiscard]] totem::Result<reconfig::change::Action> await_action();
     [[nodiscard]] std::chrono::milliseconds timeout_for(
         reconfig::change::Obstacle::Kind kind) const;
     [[nodiscard]] Error set_expected(std::uint32_t votes,

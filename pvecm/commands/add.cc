@@ -20,11 +20,10 @@ namespace {
 
 using membership::exit_status;
 
-totem::Result<membership::NewNode, std::string> node_of_options(std::string name,
-                                                                const Values& values) {
+totem::Result<membership::NewNode> node_of_options(std::string name, const Values& values) {
     auto addresses = given_addresses(values);
     if (!addresses) {
-        return totem::Unexpected{addresses.error()};
+        return std::unexpected{addresses.error()};
     }
     const auto number = [&](const char* option) {
         return values.find(option) != nullptr ? std::optional{values.number(option)} : std::nullopt;
@@ -59,7 +58,7 @@ int run_add(Context& context, const Values& values) {
         return exit_status(context, error);
     }
     const auto node = node_of_options(membership::local_node_name(context), values);
-    const auto lock = node ? LocalLock::take(context.lock_path) : totem::Unexpected{node.error()};
+    const auto lock = node ? LocalLock::take(context.lock_path) : std::unexpected{node.error()};
     if (!lock) {
         return exit_status(context, lock.error());
     }

@@ -62,14 +62,14 @@ bool changes_key(Context& context, const std::string& running, const ConfigChang
 }
 
 // Once the file is written, the report says which nodes have applied it.
-totem::Result<WrittenConfig, std::string> write_config(Context& context, StagedChange& change,
-                                                       const Values& values,
-                                                       const std::string& text, bool live) {
+totem::Result<WrittenConfig> write_config(Context& context, StagedChange& change,
+                                          const Values& values, const std::string& text,
+                                          bool live) {
     constexpr std::chrono::seconds kReloadTimeout{15};
     const bool force = values.flag("force");
     auto draft = ConfigChange::replace(context, text, values.text("file"));
     if (!draft) {
-        return totem::Unexpected{draft.error()};
+        return std::unexpected{draft.error()};
     }
     if (in_local_mode(context)) {
         return draft->commit();  // it reaches no other node
@@ -81,7 +81,7 @@ totem::Result<WrittenConfig, std::string> write_config(Context& context, StagedC
                  .reload_timeout = live ? kReloadTimeout : std::chrono::seconds{0}});
     error = error ? error : change.run();
     if (!change.written()) {
-        return totem::Unexpected{error.value_or("") + "\nNothing was changed."};
+        return std::unexpected{error.value_or("") + "\nNothing was changed."};
     }
     change.finish();
     return *change.written();

@@ -257,7 +257,7 @@ Cfsd::Result<std::vector<std::string>> named_paths(const Run& run,
     for (const std::string& typed : run.values.rest()) {
         const auto path = find_in_tree(run.cfsd.mount(), typed, is_saved);
         if (!path) {
-            return totem::Unexpected{control::Error{
+            return std::unexpected{control::Error{
                 "'" + typed + "' is not among the saved files: see pvecm conflict show"}};
         }
         paths.push_back(*path);
@@ -271,13 +271,13 @@ Cfsd::Result<Selection> select_files(const Run& run) {
     for (const auto& set : run.status.saved) {
         auto files = compare_saved(run.cfsd, run.status, set);
         if (!files) {
-            return totem::Unexpected{files.error()};
+            return std::unexpected{files.error()};
         }
         sets.push_back({set, std::move(*files)});
     }
     const auto paths = named_paths(run, sets);
     if (!paths) {
-        return totem::Unexpected{paths.error()};
+        return std::unexpected{paths.error()};
     }
     const auto unwanted = [&](const SavedFile& saved) {
         return !paths->empty() && std::ranges::none_of(*paths, [&](const std::string& path) {
@@ -289,9 +289,9 @@ Cfsd::Result<Selection> select_files(const Run& run) {
     }
     std::erase_if(sets, [](const Selection& each) { return each.files.empty(); });
     if (sets.size() > 1) {
-        return totem::Unexpected{control::Error{"the sets " + sets[0].set.id + " and " +
-                                                sets[1].set.id +
-                                                " both match: choose one with -set"}};
+        return std::unexpected{control::Error{"the sets " + sets[0].set.id + " and " +
+                                              sets[1].set.id +
+                                              " both match: choose one with -set"}};
     }
     return sets.empty() ? Selection{} : std::move(sets.front());
 }

@@ -31,11 +31,10 @@ namespace pvecm {
 namespace {
 
 using totem::Result;
-using totem::Unexpected;
 
-Result<NewCluster, std::string> plan(Context& context, const Values& values) {
+Result<NewCluster> plan(Context& context, const Values& values) {
     if (const auto error = membership::check_host_name(context)) {
-        return Unexpected{*error};
+        return std::unexpected{*error};
     }
     NewCluster cluster;
     cluster.name = values.text("clustername");
@@ -49,7 +48,7 @@ Result<NewCluster, std::string> plan(Context& context, const Values& values) {
     }
     auto networks = networks_of(context.host, cluster.node, values, context.err);
     if (!networks) {
-        return Unexpected{networks.error()};
+        return std::unexpected{networks.error()};
     }
     cluster.networks = std::move(*networks);
     return cluster;

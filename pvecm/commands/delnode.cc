@@ -161,7 +161,7 @@ void list_mentions_after_removal(Context& context, const totem::config::ClusterC
 
 Error delete_node(Context& context, const Values& values) {
     const auto view = view_of_cluster(context);
-    const auto file = view ? read_shared_config(context) : totem::Unexpected{view.error()};
+    const auto file = view ? read_shared_config(context) : std::unexpected{view.error()};
     if (!file) {
         return file.error();
     }

@@ -60,7 +60,7 @@ std::optional<std::uint32_t> chosen_node(const Values& values, const FilesStatus
     return node_called(*wanted, status, {ids.begin(), ids.end()});
 }
 
-totem::Result<control::HistoryFilter, std::string> filter_of(const Values& values) {
+totem::Result<control::HistoryFilter> filter_of(const Values& values) {
     const std::string* by = values.find("by");
     control::HistoryFilter filter{.guest = values.number("guest"), .by = by != nullptr ? *by : ""};
     const std::time_t now = std::time(nullptr);
@@ -68,15 +68,15 @@ totem::Result<control::HistoryFilter, std::string> filter_of(const Values& value
         const std::string* text = values.find(option);
         const auto period = text != nullptr ? parse_period(*text, now) : Period{};
         if (!period) {
-            return totem::Unexpected{'-' + option + ": '" + printable_path(values.text(option)) +
-                                     "' is no time. Examples: " + std::string(kTimeExamples)};
+            return std::unexpected{'-' + option + ": '" + printable_path(values.text(option)) +
+                                   "' is no time. Examples: " + std::string(kTimeExamples)};
         }
         filter.since = option == "since" ? period->first : filter.since;
         filter.until = option == "until" ? period->last : filter.until;
     }
     if (filter.until != 0 && filter.until < filter.since) {
-        return totem::Unexpected{"-until (" + file_time_text(filter.until) +
-                                 ") is before -since (" + file_time_text(filter.since) + ')'};
+        return std::unexpected{"-until (" + file_time_text(filter.until) + ") is before -since (" +
+                               file_time_text(filter.since) + ')'};
     }
     return filter;
 }
@@ -129,7 +129,7 @@ int with_history(Context& context, const Values& values) {
 
 Cfsd::Result<FileContent> content_of(const Run& run, const Named& named) {
     const auto version = run.history.find(named.path, named.number);
-    return version ? run.history.read(*version) : totem::Unexpected{version.error()};
+    return version ? run.history.read(*version) : std::unexpected{version.error()};
 }
 
 // As "content" if it is UTF-8, else as "content_hex".
@@ -163,7 +163,7 @@ int show(Run& run) {
 Cfsd::Result<FileContent> content_before(const Run& run, const FileVersion& version) {
     const auto change = run.history.change_of(version);
     if (!change) {
-        return totem::Unexpected{change.error()};
+        return std::unexpected{change.error()};
     }
     return change->before;
 }

@@ -37,7 +37,7 @@ Error stop_device_daemon(Context& context) {
 }
 
 // Whether the others know that this node is gone. Without quorum it cannot tell them.
-totem::Result<bool, std::string> leave_node_list(Context& context) {
+totem::Result<bool> leave_node_list(Context& context) {
     const auto view = context.cluster.look();
     const auto file = read_shared_config(context);
     if (!view || !file) {
@@ -51,7 +51,7 @@ totem::Result<bool, std::string> leave_node_list(Context& context) {
         return true;
     }
     if (const Error error = check_not_last_awake(context, view->self)) {
-        return totem::Unexpected{*error};
+        return std::unexpected{*error};
     }
     if (!Cfsd(context).takes_writes() || view->members.size() == 1) {
         return false;
@@ -59,11 +59,11 @@ totem::Result<bool, std::string> leave_node_list(Context& context) {
     context.out << "removing this node from the node list\n" << std::flush;
     const std::string name = self->name.empty() ? self->addresses.front().text : self->name;
     if (const Error error = remove_node(context, {name})) {
-        return totem::Unexpected{*error};
+        return std::unexpected{*error};
     }
     // While this node's old node list is at qnetd, the others wait for the device's vote.
     if (const Error error = stop_device_daemon(context)) {
-        return totem::Unexpected{*error};
+        return std::unexpected{*error};
     }
     // A node that is still a member when the others reload stays in their expected votes, so it
     // stops at once. But the last node of two would then have no quorum until it has reloaded.
@@ -172,7 +172,7 @@ Error leave_cluster(Context& context, const Values& values) {
         return error;
     }
     const auto text = read_text(context.config.path());
-    const auto file = text ? parse_config(*text) : totem::Unexpected{text.error()};
+    const auto file = text ? parse_config(*text) : std::unexpected{text.error()};
     const std::string key_path = file ? key_path_of(context, file->config) : "";
     const auto members = file ? other_nodes(context.host, file->config) : std::set<std::string>{};
     const Purge purge = values.flag("purge") ? Purge{members} : std::nullopt;

@@ -40,7 +40,7 @@ std::string configured_migration_network(const Context& context) {
 }
 
 // This node's address in `network`; empty if no network is given.
-totem::Result<std::string, std::string> migration_address(Host& host, const std::string& network) {
+totem::Result<std::string> migration_address(Host& host, const std::string& network) {
     if (network.empty()) {
         return std::string{};
     }
@@ -51,8 +51,8 @@ totem::Result<std::string, std::string> migration_address(Host& host, const std:
     const auto read = std::from_chars(network.data() + slash + 1, end, prefix);
     if (!base || read.ec != std::errc{} || read.ptr != end ||
         prefix > (base->is_v4() ? 32U : 128U)) {
-        return totem::Unexpected{"migration network '" + network +
-                                 "' is not of the form 10.1.2.0/24 or fd00::/64"};
+        return std::unexpected{"migration network '" + network +
+                               "' is not of the form 10.1.2.0/24 or fd00::/64"};
     }
     std::set<std::string> found;
     for (const auto& interface : host.facts_for({}).interfaces) {
@@ -63,10 +63,10 @@ totem::Result<std::string, std::string> migration_address(Host& host, const std:
     if (found.size() == 1) {
         return std::string{*found.begin()};
     }
-    return totem::Unexpected{std::string{"could not get migration ip: "} +
-                             (found.empty() ? "no IP address configured on local node"
-                                            : "multiple, different, IP address configured") +
-                             " for network '" + network + '\''};
+    return std::unexpected{std::string{"could not get migration ip: "} +
+                           (found.empty() ? "no IP address configured on local node"
+                                          : "multiple, different, IP address configured") +
+                           " for network '" + network + '\''};
 }
 
 // That of the host name; empty if it has none but loopback.

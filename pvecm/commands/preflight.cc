@@ -47,8 +47,8 @@ std::uint32_t needed_mtu(const totem::config::TotemConfig& totem) {
     return std::clamp(totem.knet.mtu, kMtuMin, kMtuMax);
 }
 
-totem::Result<Survey, std::string> plan_survey(Context& context, const Values& values,
-                                               const std::vector<Machine>& machines) {
+totem::Result<Survey> plan_survey(Context& context, const Values& values,
+                                  const std::vector<Machine>& machines) {
     const totem::config::Verdict cluster = own_cluster(context);
     Networks networks = shared_networks(machines);
     if (const std::string* subnets = values.find("network")) {
@@ -57,7 +57,7 @@ totem::Result<Survey, std::string> plan_survey(Context& context, const Values& v
         networks = cluster_networks(machines, *cluster.resolved);
     }
     if (!networks) {
-        return totem::Unexpected{networks.error()};
+        return std::unexpected{networks.error()};
     }
     Survey survey;
     survey.networks = std::move(*networks);
@@ -87,13 +87,13 @@ void draw_progress(std::ostream& err, double done) {
         << static_cast<int>(done * 100) << " %" << std::flush;
 }
 
-totem::Result<Survey, std::string> take_survey(Context& context, const Values& values) {
+totem::Result<Survey> take_survey(Context& context, const Values& values) {
     if (values.rest().size() > kPeersMax) {
-        return totem::Unexpected{"at most " + std::to_string(kPeersMax) + " peers can be tested"};
+        return std::unexpected{"at most " + std::to_string(kPeersMax) + " peers can be tested"};
     }
     Session session;
     if (auto error = session.connect(context, values.rest())) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     auto survey = plan_survey(context, values, session.machines());
     if (!survey) {
@@ -101,7 +101,7 @@ totem::Result<Survey, std::string> take_survey(Context& context, const Values& v
     }
     Session::Run run;
     if (!context.host.draw_random(std::as_writable_bytes(std::span(&run.token, 1)))) {
-        return totem::Unexpected<std::string>{"the kernel gives no random numbers"};
+        return std::unexpected<std::string>{"the kernel gives no random numbers"};
     }
     run.long_seconds = values.number("seconds", values.flag("long") ? kLongSeconds : 0);
     survey->needs_multicast = survey->needs_multicast || run.long_seconds != 0;
@@ -114,7 +114,7 @@ totem::Result<Survey, std::string> take_survey(Context& context, const Values& v
     auto error = session.measure(*survey, run);
     context.err << (terminal ? "\r\033[K" : "") << std::flush;
     if (error) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     return survey;
 }

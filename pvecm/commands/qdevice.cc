@@ -117,7 +117,7 @@ std::string unlist_device(Context& context, const Values& values, ReachedNodes& 
                           ConfigChange& draft, StagedChange& change) {
     remove_device_section(draft);
     const auto target = draft.preview();
-    const auto seen = target ? observe(context, draft.config()) : totem::Unexpected{target.error()};
+    const auto seen = target ? observe(context, draft.config()) : std::unexpected{target.error()};
     if (!seen) {
         return seen.error();
     }

@@ -45,8 +45,8 @@ struct Authority {
     std::string certificate{};
 
     // Over ssh, the host keeps a copy of the certificate under `name`.
-    [[nodiscard]] totem::Result<std::string, std::string> sign(const std::string& name,
-                                                               const std::string& request) const {
+    [[nodiscard]] totem::Result<std::string> sign(const std::string& name,
+                                                  const std::string& request) const {
         return archive ? archive->sign(request) : qnetd_sign(host, name, request);
     }
 };
@@ -138,7 +138,7 @@ std::string make_certificates(Context& context, NodeSessions& sessions,
 
 std::string why_device_waits(Context& context) {
     const auto file = ConfigChange::begin(context);
-    const auto seen = file ? observe(context, file->config()) : totem::Unexpected{file.error()};
+    const auto seen = file ? observe(context, file->config()) : std::unexpected{file.error()};
     if (!seen) {
         return seen.error();
     }
@@ -248,8 +248,7 @@ std::string install_device(Context& context, const Values& values, const Cluster
 
 // The wait for the administrator comes before the lock and the change. A device that is listed but
 // does not vote would cost a cluster with two_node its tolerance of a failure.
-totem::Result<QnetdArchive, std::string> deliver_archive(Context& context, const Values& values,
-                                                         bool replace) {
+totem::Result<QnetdArchive> deliver_archive(Context& context, const Values& values, bool replace) {
     const auto cluster = ClusterNodes::read(context);
     std::string refusal =
         cluster ? check_mounted(context).value_or(why_no_device(values, *cluster, replace))
@@ -258,7 +257,7 @@ totem::Result<QnetdArchive, std::string> deliver_archive(Context& context, const
     refusal =
         refusal.empty() ? why_name_is_taken(values.text("address"), cluster->config) : refusal;
     if (!refusal.empty()) {
-        return totem::Unexpected{refusal};
+        return std::unexpected{refusal};
     }
     const std::string& path = values.text("archive");
     auto archive = QnetdArchive::open(context, path);
@@ -266,7 +265,7 @@ totem::Result<QnetdArchive, std::string> deliver_archive(Context& context, const
         archive
             ? archive->await_qnetd(context, qnetd_at(values.text("address"), cluster->config), path)
             : std::nullopt;
-    return error ? totem::Unexpected{*error} : std::move(archive);
+    return error ? std::unexpected{*error} : std::move(archive);
 }
 
 std::string setup_result_text(const totem::config::ClusterConfig& before) {
@@ -302,7 +301,7 @@ std::string set_up_device(Context& context, const Values& values) {
     }
     StagedChange change{context, subject};
     const auto cluster = ClusterNodes::read(context);
-    auto draft = cluster ? ConfigChange::begin(context) : totem::Unexpected{cluster.error()};
+    auto draft = cluster ? ConfigChange::begin(context) : std::unexpected{cluster.error()};
     if (!draft) {
         return draft.error();
     }

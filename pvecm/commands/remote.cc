@@ -45,8 +45,8 @@ Reply dispatch_request(Context& context, const Message& request, Channel& caller
     };
     const auto found = handlers.find(request.text("request"));
     if (found == handlers.end()) {
-        return totem::Unexpected{"its pvecm does not know the request '" + request.text("request") +
-                                 "'. Install the same release on both machines"};
+        return std::unexpected{"its pvecm does not know the request '" + request.text("request") +
+                               "'. Install the same release on both machines"};
     }
     return found->second(context, request, caller);
 }

@@ -100,7 +100,7 @@ class Collection {
     }
 
   private:
-    using Session = totem::Result<RemoteHost, std::string>;
+    using Session = totem::Result<RemoteHost>;
 
     void ask(const std::string& name, Session host) {
         if (const auto error = host ? host->send("report") : host.error()) {

@@ -18,8 +18,6 @@
 
 namespace pvecm {
 
-using totem::Unexpected;
-
 namespace {
 
 std::string key_file_of(const Context& context, const totem::config::ClusterConfig& config) {
@@ -41,12 +39,12 @@ bool uses_only(Context& context, const std::string& file, const std::string& key
 
 Reply key_state(Context& context, const totem::config::ClusterConfig& config) {
     if (running_value(context, "runtime.seal.key_ids").empty()) {
-        return Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "its ring daemon does not report a key. Upgrade and restart totemd there"};
     }
     if (parse_decimal(running_value(context, "totem.config_version")).value_or(0) !=
         config.totem.config_version) {
-        return Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "totemd does not run with the installed corosync.conf; pvecm status there shows why"};
     }
     const auto installed = read_text(key_file_of(context, config));
@@ -54,7 +52,7 @@ Reply key_state(Context& context, const totem::config::ClusterConfig& config) {
     return installed && next && *installed == *next ? Message{{"unfinished", *next}} : Message{};
 }
 
-Reply reply_with(const Error& error) { return error ? Reply{Unexpected{*error}} : Message{}; }
+Reply reply_with(const Error& error) { return error ? Reply{std::unexpected{*error}} : Message{}; }
 
 // It leaves a second copy, so that installing the key is a rename, which a full disk allows.
 Error store_key(const std::string& path, const std::string& key) {
@@ -118,8 +116,8 @@ Error rotate_key(Context& context) {
         return refusal;
     }
     auto sessions = NodeSessions::open(context, *cluster);
-    const auto states =
-        sessions ? sessions->call_all("key", {{"step", "state"}}) : Unexpected{sessions.error()};
+    const auto states = sessions ? sessions->call_all("key", {{"step", "state"}})
+                                 : std::unexpected{sessions.error()};
     if (!states) {
         return states.error();
     }
@@ -153,7 +151,7 @@ int run_rotate_key(Context& context, const Values& /*values*/) {
 Reply answer_key_step(Context& context, const Message& request, Channel& /*caller*/) {
     const auto config = installed_config(context);
     if (!config) {
-        return Unexpected{config.error()};
+        return std::unexpected{config.error()};
     }
     const std::string step = request.text("step");
     const std::string file = key_file_of(context, *config);
@@ -171,16 +169,16 @@ Reply answer_key_step(Context& context, const Message& request, Channel& /*calle
     }
     if (step == "reload") {
         const auto error = done() ? std::nullopt : context.cluster.reload();
-        return error ? Reply{Unexpected{error->text}} : Message{};
+        return error ? Reply{std::unexpected{error->text}} : Message{};
     }
     if (step == "wait") {
         return totem::process::wait_until(done, std::chrono::seconds{30})
                    ? Reply{Message{}}
-                   : Unexpected<std::string>{
+                   : std::unexpected<std::string>{
                          "totemd has not changed to the new key; its log says why"};
     }
     if (step != "clean") {
-        return Unexpected{"unknown step '" + step + '\''};
+        return std::unexpected{"unknown step '" + step + '\''};
     }
     remove_file(file + ".pvecm-new");
     remove_file(file + ".next");

@@ -50,7 +50,7 @@ Error await_end_of_boot(Context& context, const SleepState& state, NodeId node) 
                      "there says why";
 }
 
-totem::Result<NodeId, std::string> listed_node(const SleepState& state, const std::string& word) {
+totem::Result<NodeId> listed_node(const SleepState& state, const std::string& word) {
     const auto* node = membership::find_node(state.file.config(), word);
     for (const auto& [id, position] : state.positions) {
         if (node != nullptr ? node->pos == position
@@ -58,32 +58,31 @@ totem::Result<NodeId, std::string> listed_node(const SleepState& state, const st
             return id;
         }
     }
-    return totem::Unexpected{'\'' + totemctl::health::printable_path(word) +
-                             "' is no node of this cluster, which has " +
-                             names_text(state.layout.ids(), state.names)};
+    return std::unexpected{'\'' + totemctl::health::printable_path(word) +
+                           "' is no node of this cluster, which has " +
+                           names_text(state.layout.ids(), state.names)};
 }
 
-totem::Result<NodeId, std::string> given_node(const SleepState& state, const Values& values) {
+totem::Result<NodeId> given_node(const SleepState& state, const Values& values) {
     if (values.rest().size() > 1) {
-        return totem::Unexpected<std::string>{"name one node at a time"};
+        return std::unexpected<std::string>{"name one node at a time"};
     }
     return values.rest().empty() ? state.seen.self : listed_node(state, values.rest().front());
 }
 
-totem::Result<SleepRequest, std::string> request_to_sleep(const SleepState& state,
-                                                          const Values& values) {
+totem::Result<SleepRequest> request_to_sleep(const SleepState& state, const Values& values) {
     const auto node = given_node(state, values);
     if (!node || values.find("keeper") == nullptr) {
-        return node ? totem::Result<SleepRequest, std::string>{SleepRequest{.sleeps = *node}}
-                    : totem::Unexpected{node.error()};
+        return node ? totem::Result<SleepRequest>{SleepRequest{.sleeps = *node}}
+                    : std::unexpected{node.error()};
     }
     const auto keeper = listed_node(state, values.text("keeper"));
     if (!keeper) {
-        return totem::Unexpected{"-keeper " + keeper.error()};
+        return std::unexpected{"-keeper " + keeper.error()};
     }
     if (*keeper == *node || state.layout.nodes.at(*keeper).asleep) {
-        return totem::Unexpected{"-keeper " + state.names.at(*keeper) +
-                                 ": the keeper must be a node that stays awake"};
+        return std::unexpected{"-keeper " + state.names.at(*keeper) +
+                               ": the keeper must be a node that stays awake"};
     }
     return SleepRequest{.sleeps = *node, .keeper = *keeper};
 }
@@ -135,8 +134,7 @@ Error carry_out(Context& context, const Values& values, SleepRequest request) {
 
 Error put_to_sleep(Context& context, const Values& values) {
     const auto state = SleepState::read(context);
-    const auto request =
-        state ? request_to_sleep(*state, values) : totem::Unexpected{state.error()};
+    const auto request = state ? request_to_sleep(*state, values) : std::unexpected{state.error()};
     if (Error error = request ? sleep_refusal(context, *state) : request.error()) {
         return error;
     }
@@ -156,7 +154,7 @@ Error put_to_sleep(Context& context, const Values& values) {
 
 Error wake_up(Context& context, const Values& values) {
     const auto state = SleepState::read(context);
-    const auto node = state ? given_node(*state, values) : totem::Unexpected{state.error()};
+    const auto node = state ? given_node(*state, values) : std::unexpected{state.error()};
     if (Error error = node ? SleepChange(context, SleepRequest{.wakes = *node}).run(context.out)
                            : node.error()) {
         return error;

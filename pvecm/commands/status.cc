@@ -102,7 +102,7 @@ Looked look_with_problems(Context& context, totemctl::health::Snapshot& snapshot
             return *snapshot.ring.view;
         }
         const std::string& error = snapshot.ring.error;
-        return totem::Unexpected{
+        return std::unexpected{
             ClusterError{error.empty() ? "the cluster engine does not answer" : error}};
     });
 }

@@ -57,13 +57,13 @@ std::map<std::string, std::string> other_guests(const std::vector<ListedFile>& c
 
 Cfsd::Result<SideFiles> compare_sides(const Cfsd& cfsd, const FilesStatus& status) {
     if (status.holders.size() != status.sides.size()) {
-        return totem::Unexpected{cfs::control::Error{"cfsd did not name a node for each side"}};
+        return std::unexpected{cfs::control::Error{"cfsd did not name a node for each side"}};
     }
     SideFiles files;
     for (std::size_t side = 0; side < status.sides.size(); ++side) {
         const auto listed = cfsd.list(status.holders[side], {});
         if (!listed) {
-            return totem::Unexpected{listed.error()};
+            return std::unexpected{listed.error()};
         }
         for (const ListedFile& file : *listed) {
             auto& sides = files[file.path];
@@ -98,7 +98,7 @@ Cfsd::Result<std::vector<SavedFile>> compare_saved(const Cfsd& cfsd, const Files
     const auto saved = cfsd.list(holder_of(status, set), set.id);
     const auto current = saved ? cfsd.list(status.node, {}) : saved;
     if (!current) {
-        return totem::Unexpected{current.error()};
+        return std::unexpected{current.error()};
     }
     std::map<std::string, std::optional<ListedFile>> by_path;
     for (const ListedFile& file : *current) {

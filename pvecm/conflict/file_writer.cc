@@ -68,7 +68,7 @@ FileWriter::Directory FileWriter::open_parent(const std::string& path) const {
             directory = FileDescriptor(::openat(directory.get(), name.c_str(), kDirectoryFlags));
         }
     }
-    return directory.valid() ? Directory(std::move(directory)) : totem::Unexpected{errno};
+    return directory.valid() ? Directory(std::move(directory)) : std::unexpected{errno};
 }
 
 FileWriter::Directory FileWriter::make_parent(const std::string& path) {
@@ -77,7 +77,7 @@ FileWriter::Directory FileWriter::make_parent(const std::string& path) {
         return found;
     }
     if (const int error = make_directory(parent, {.unknown = true})) {
-        return totem::Unexpected{error};
+        return std::unexpected{error};
     }
     return open_parent(path);
 }
@@ -130,7 +130,7 @@ int FileWriter::write(const std::string& path, std::string_view content, Mode mo
         near = parent_of(near);
     }
     const Directory parent = make_parent(path);
-    const Directory place = parent ? open_parent(near) : totem::Unexpected{parent.error()};
+    const Directory place = parent ? open_parent(near) : std::unexpected{parent.error()};
     if (!place) {
         return place.error();
     }
@@ -154,7 +154,7 @@ int FileWriter::write(const std::string& path, std::string_view content, Mode mo
 
 int FileWriter::move(const std::string& from, const std::string& to) {
     const Directory source = open_parent(from);
-    const Directory target = source ? make_parent(to) : totem::Unexpected{source.error()};
+    const Directory target = source ? make_parent(to) : std::unexpected{source.error()};
     if (!target) {
         return target.error();
     }

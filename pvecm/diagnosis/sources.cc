@@ -25,7 +25,7 @@ totemctl::health::Sources sources_of(Context& context) {
     sources.look = [cluster]() -> totem::Result<View, totemctl::health::RingError> {
         auto view = cluster->look();
         if (!view) {
-            return totem::Unexpected{totemctl::health::RingError{view.error().text}};
+            return std::unexpected{totemctl::health::RingError{view.error().text}};
         }
         return std::move(*view);
     };

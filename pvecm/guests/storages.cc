@@ -18,7 +18,7 @@ bool is_storage_secret(std::string_view path) {
 }
 
 // Proxmox VE has the storage "local" on every node, whatever the file says.
-totem::Result<Sections, std::string> storages_of(const Files& files) {
+totem::Result<Sections> storages_of(const Files& files) {
     auto storages = parse_sections(text_of(files, kStorageFile), true);
     if (storages) {
         storages->try_emplace("local",

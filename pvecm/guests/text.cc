@@ -65,7 +65,7 @@ bool Section::applies_to(const std::string& node) const {
     return value("nodes").empty() || is_one_of(node, value("nodes"));
 }
 
-totem::Result<Sections, std::string> parse_sections(std::string_view text, bool typed) {
+totem::Result<Sections> parse_sections(std::string_view text, bool typed) {
     Sections sections;
     Section* current = nullptr;  // an empty line ends it
     std::size_t number = 0;
@@ -88,12 +88,12 @@ totem::Result<Sections, std::string> parse_sections(std::string_view text, bool 
         const std::size_t colon = std::min(line.find(':'), line.size());
         const Lines words = split(std::string(line).replace(colon, 1, " "), kBlanks);
         if (indented || words.size() != (typed ? 2 : 1) || typed == (colon == line.size())) {
-            return totem::Unexpected{place + "expected '" + (typed ? "TYPE: NAME" : "NAME") +
-                                     "', or an indented property directly below such a line"};
+            return std::unexpected{place + "expected '" + (typed ? "TYPE: NAME" : "NAME") +
+                                   "', or an indented property directly below such a line"};
         }
         const auto [added, is_new] = sections.emplace(words.back(), Section{lowered(words[0])});
         if (!is_new) {
-            return totem::Unexpected{place + "'" + words.back() + "' is defined twice"};
+            return std::unexpected{place + "'" + words.back() + "' is defined twice"};
         }
         current = &added->second;
     }

@@ -54,7 +54,6 @@ struct Section {
 using Sections = std::map<std::string, Section, std::less<>>;
 
 // `typed`: every section has a type. The error begins with "line N: ".
-[[nodiscard]] totem::Result<Sections, std::string> parse_sections(std::string_view text,
-                                                                  bool typed);
+[[nodiscard]] totem::Result<Sections> parse_sections(std::string_view text, bool typed);
 
 }  // namespace pvecm::guests

@@ -67,7 +67,7 @@ Cfsd::Result<Listing> list_changes(const FileHistory& history, const std::string
         return true;
     });
     if (!problem) {
-        return totem::Unexpected{problem.error()};
+        return std::unexpected{problem.error()};
     }
     listing.problem = *problem;
     const auto gaps = history.gaps(path, filter.since);
@@ -155,7 +155,7 @@ class DiffSince {
     Cfsd::Result<std::map<std::string, Changes>> collect(const std::string& path) {
         auto own = list_changes(run_->history, path, run_->filter);
         if (!own) {
-            return totem::Unexpected{own.error()};
+            return std::unexpected{own.error()};
         }
         if (!own->problem.empty()) {
             run_->context.err << "Changes are not being recorded: " << own->problem << '\n';
@@ -245,8 +245,7 @@ class DiffSince {
     }
 
     std::optional<Error> show(const FileVersion& oldest, const Cfsd::Result<FileContent>& to) {
-        const auto change =
-            to ? run_->history.own_change_of(oldest) : totem::Unexpected{to.error()};
+        const auto change = to ? run_->history.own_change_of(oldest) : std::unexpected{to.error()};
         if (!change) {
             return change.error();
         }

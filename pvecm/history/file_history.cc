@@ -13,8 +13,8 @@ namespace pvecm {
 
 namespace {
 
-totem::Unexpected<cfs::control::Error> history_error(std::string text) {
-    return {{std::move(text)}};
+std::unexpected<cfs::control::Error> history_error(std::string text) {
+    return std::unexpected{cfs::control::Error{std::move(text)}};
 }
 
 // cfsd gives no digest for these.
@@ -49,7 +49,7 @@ Cfsd::Result<cfs::control::HistoryPage> visit_pages(
     while (true) {
         const auto reply = call_until_stored(cfsd, request);
         if (!reply) {
-            return totem::Unexpected{reply.error()};
+            return std::unexpected{reply.error()};
         }
         auto page = cfs::control::decode_history_page(reply->data);
         if (std::exchange(authors, Authors::kNotNeeded) == Authors::kAwaited && page &&
@@ -70,7 +70,7 @@ Cfsd::Result<cfs::control::HistoryPage> visit_pages(
 
 Cfsd::Result<std::string> problem_in(const Cfsd::Result<cfs::control::HistoryPage>& page) {
     if (!page) {
-        return totem::Unexpected{page.error()};
+        return std::unexpected{page.error()};
     }
     return page->problem;
 }
@@ -148,8 +148,8 @@ const std::vector<FileHistory::Other>& FileHistory::others() const {
                                .node = node.id,
                                .filter = {.since = std::numeric_limits<std::int64_t>::max()}},
                               kOtherNodeTimeout);
-        const auto page = reply ? cfs::control::decode_history_page(reply->data)
-                                : totem::Unexpected{reply.error()};
+        const auto page =
+            reply ? cfs::control::decode_history_page(reply->data) : std::unexpected{reply.error()};
         if (page) {
             found.push_back({node.id, page->begins});
         } else {
@@ -191,7 +191,7 @@ FileHistory::Result<bool> FileHistory::was_closed(const std::string& path, unsig
         return version.path == path && !version.exists;
     };
     if (const auto visited = visit(path, take); !visited) {
-        return totem::Unexpected{visited.error()};
+        return std::unexpected{visited.error()};
     }
     if (!closed && !moved_to.empty() && moves != 0) {
         return was_closed(moved_to, moves - 1);
@@ -215,7 +215,7 @@ FileHistory::Result<FileVersion> FileHistory::find_own(const std::string& path,
         return !found && !directory;
     });
     if (!visited) {
-        return totem::Unexpected{visited.error()};
+        return std::unexpected{visited.error()};
     }
     if (found) {
         return *found;
@@ -264,9 +264,9 @@ FileHistory::Result<FileHistory::Change> FileHistory::own_change_of(
                              see_log(version.path));
     }
     const auto previous = on(version.holder).find_own(version.path, version.previous);
-    const auto content = previous ? read(*previous) : totem::Unexpected{previous.error()};
+    const auto content = previous ? read(*previous) : std::unexpected{previous.error()};
     if (!content) {
-        return totem::Unexpected{content.error()};
+        return std::unexpected{content.error()};
     }
     return Change{version, *content};
 }

@@ -63,7 +63,7 @@ std::string lock_for_file(const std::string& path, const std::string& this_node)
     return "file-" + name;
 }
 
-totem::Result<FileLock, std::string> FileLock::take(Context& context, const std::string& name) {
+totem::Result<FileLock> FileLock::take(Context& context, const std::string& name) {
     constexpr std::size_t kNameBytesMax = 200;
     if (!name.empty() && !name.starts_with('/')) {
         const std::string fitting = printable_path(name).substr(0, kNameBytesMax);
@@ -71,7 +71,7 @@ totem::Result<FileLock, std::string> FileLock::take(Context& context, const std:
                                        context.lock_path + '.' + fitting, context.var_lib},
                                       context.err);
         if (!lock) {
-            return totem::Unexpected{lock.error()};
+            return std::unexpected{lock.error()};
         }
         return FileLock{.cluster = std::move(*lock)};
     }
@@ -82,7 +82,7 @@ totem::Result<FileLock, std::string> FileLock::take(Context& context, const std:
     }
     auto lock = LocalLock::take(name, LocalLock::kPatience);
     if (!lock) {
-        return totem::Unexpected{lock.error()};
+        return std::unexpected{lock.error()};
     }
     return FileLock{.local = std::move(*lock)};
 }

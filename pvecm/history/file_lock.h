@@ -22,8 +22,7 @@ struct FileLock {
     std::optional<LocalLock> local{};
 
     // `name` is a result of lock_for_file(). It waits for 10 s, as Proxmox does.
-    [[nodiscard]] static totem::Result<FileLock, std::string> take(Context& context,
-                                                                   const std::string& name);
+    [[nodiscard]] static totem::Result<FileLock> take(Context& context, const std::string& name);
 };
 
 }  // namespace pvecm

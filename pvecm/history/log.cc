@@ -160,7 +160,7 @@ FileHistory::Result<bool> has_unknown_authors(Run& run, const std::string& path,
         return !found;
     });
     if (!searched) {
-        return totem::Unexpected{searched.error()};
+        return std::unexpected{searched.error()};
     }
     return found || missed.has_unknown_authors();
 }

@@ -55,7 +55,7 @@ Cfsd::Result<RemovalRun> find_removal_run(const Cfsd& cfsd, const FilesStatus& s
         RemovalRun run{wanted.directory, wanted.end, node};
         const auto add = [&run](const FileVersion& version) { return run.add(version); };
         if (const auto done = FileHistory(cfsd, status, node).visit(run.directory, add); !done) {
-            return totem::Unexpected{done.error()};
+            return std::unexpected{done.error()};
         }
         return run;
     };

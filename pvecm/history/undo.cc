@@ -10,12 +10,12 @@ namespace undo {
 namespace {
 
 using cfs::control::Error;
-using totem::Unexpected;
 namespace action = cfs::control::action;
 
-Unexpected<Error> failure(const std::string& what, const std::string& path, int error) {
-    return {{"cannot " + what + ' ' + file_label(path) + ": " + write_error_text(error) +
-             (error == ETIMEDOUT ? "; the change may or may not take effect" : "")}};
+std::unexpected<Error> failure(const std::string& what, const std::string& path, int error) {
+    return std::unexpected{
+        Error{"cannot " + what + ' ' + file_label(path) + ": " + write_error_text(error) +
+              (error == ETIMEDOUT ? "; the change may or may not take effect" : "")}};
 }
 
 Cfsd::Result<Reverted> restore(FileWriter& writer, const FileContent& content, bool closed) {
@@ -60,16 +60,18 @@ Cfsd::Result<Reverted> undo_last(const FileHistory& history, FileWriter& writer,
         return move_back(writer, known);
     }
     if (!change) {
-        return Unexpected{change.error()};
+        return std::unexpected{change.error()};
     }
     if (known.action == action::kMovedHere) {
-        return Unexpected{Error{file_label(last.path) + " came from " + file_label(known.other) +
-                                ", whose history has gone on since: move or remove it yourself"}};
+        return std::unexpected{
+            Error{file_label(last.path) + " came from " + file_label(known.other) +
+                  ", whose history has gone on since: move or remove it yourself"}};
     }
     if (known.action == action::kChmod && known.owner_only) {
-        return Unexpected{Error{"the last change has closed " + file_label(last.path) +
-                                ", and revert opens no file. To let www-data read it: chmod g+r " +
-                                totem::shell_word(writer.root() + last.path)}};
+        return std::unexpected{
+            Error{"the last change has closed " + file_label(last.path) +
+                  ", and revert opens no file. To let www-data read it: chmod g+r " +
+                  totem::shell_word(writer.root() + last.path)}};
     }
     auto done = restore(writer, change->before, last.owner_only);
     if (done) {
@@ -85,26 +87,26 @@ Cfsd::Result<Reverted> revert_file(const FileHistory& history, FileWriter& write
                                    const std::string& path, std::optional<std::uint64_t> number) {
     const auto last = history.find(path, std::nullopt);
     if (!last) {
-        return totem::Unexpected{last.error()};
+        return std::unexpected{last.error()};
     }
     if (!number) {
         return undo::undo_last(history, writer, *last);
     }
     const auto wanted = history.find(path, number);
-    const auto content = wanted ? history.read(*wanted) : totem::Unexpected{wanted.error()};
+    const auto content = wanted ? history.read(*wanted) : std::unexpected{wanted.error()};
     if (!content) {
-        return totem::Unexpected{content.error()};
+        return std::unexpected{content.error()};
     }
     if (wanted->digest == last->digest && wanted->exists == last->exists &&
         (last->owner_only || !wanted->owner_only)) {
         return Reverted{"unchanged", *wanted};
     }
     if (last->exists && last->digest.empty()) {
-        return totem::Unexpected{cfs::control::Error{
+        return std::unexpected{cfs::control::Error{
             file_label(path) + " is in priv, where a removal cannot be undone: use rm"}};
     }
     const auto closed = history.was_closed(path);
-    return closed ? undo::restore(writer, *content, *closed) : totem::Unexpected{closed.error()};
+    return closed ? undo::restore(writer, *content, *closed) : std::unexpected{closed.error()};
 }
 
 }  // namespace pvecm

@@ -29,9 +29,10 @@ bool write_new(const fs::path& path, std::string_view bytes) {
     return file.valid() && totem::net::write_all(file.get(), bytes);
 }
 
-totem::Unexpected<Error> cannot_write(const fs::path& directory) {
+std::unexpected<Error> cannot_write(const fs::path& directory) {
     const std::string why = std::generic_category().message(errno);
-    return {{"cannot write the files to compare to " + directory.string() + ": " + why}};
+    return std::unexpected{
+        Error{"cannot write the files to compare to " + directory.string() + ": " + why}};
 }
 
 // The names sort as the pairs do, so diff(1) prints them in that order.
@@ -50,7 +51,7 @@ Cfsd::Result<std::string> compare_in(const fs::path& directory,
     }
     const auto ended = run_for_output({"env", "LC_ALL=C", "diff", "-u", from, to}, kDiffTimeout);
     if (!ended || ended->status.value_or(2) > 1) {
-        return totem::Unexpected{Error{"diff(1) failed" + (ended ? "" : ": " + ended.error())}};
+        return std::unexpected{Error{"diff(1) failed" + (ended ? "" : ": " + ended.error())}};
     }
     return ended->output;
 }
@@ -94,7 +95,7 @@ Cfsd::Result<std::vector<std::string>> unified_diffs(const Context& context,
     std::error_code ignored;  // what stays is for root only, and gone at the next boot
     std::filesystem::remove_all(directory, ignored);
     if (!output) {
-        return totem::Unexpected{output.error()};
+        return std::unexpected{output.error()};
     }
     std::string_view rest = *output;
     std::vector<std::string> diffs;

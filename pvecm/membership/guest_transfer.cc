@@ -61,12 +61,12 @@ Error wait_for_disk(const Context& context) {
 
 TreeResult running_tree(const Context& context) {
     auto state = fetch_tree(Cfsd(context));
-    return state ? TreeResult{std::move(*state)} : totem::Unexpected{state.error().text};
+    return state ? TreeResult{std::move(*state)} : std::unexpected{state.error().text};
 }
 
 TreeResult saved_tree(const std::filesystem::path& backup) {
     if (std::error_code error; !std::filesystem::exists(backup, error)) {
-        return totem::Unexpected{"the backup '" + backup.string() + "' is missing"};
+        return std::unexpected{"the backup '" + backup.string() + "' is missing"};
     }
     if (std::error_code error; !std::filesystem::exists(backup / "cfs.db", error) && !error) {
         return cfs::State{};

@@ -13,7 +13,7 @@
 
 namespace pvecm::membership {
 
-using TreeResult = totem::Result<cfs::State, std::string>;
+using TreeResult = totem::Result<cfs::State>;
 
 [[nodiscard]] TreeResult running_tree(const Context& context);
 // Empty if the node had no database.

@@ -123,7 +123,7 @@ Error Join::run() {
     return error;
 }
 
-totem::Result<bool, std::string> Join::has_guests_in_backup() {
+totem::Result<bool> Join::has_guests_in_backup() {
     // A journal that cannot be read must not keep the node from leaving.
     if (load_journal().has_value() && !journal_.has("cluster")) {
         return false;
@@ -134,7 +134,7 @@ totem::Result<bool, std::string> Join::has_guests_in_backup() {
         return false;
     }
     if (const Error error = OwnFiles(context_, journal_, local_state(), steps_).check()) {
-        return totem::Unexpected{*error};
+        return std::unexpected{*error};
     }
     return true;
 }
@@ -430,7 +430,7 @@ Error Join::undo(const std::string& why, const std::string& copy_reason) {
         step(error ? "The join cannot be undone now" : "Undoing the join");
         error = error ? error : stop_daemons(context_);
         const Reply reply =
-            error ? totem::Unexpected{*error} : member_->call("withdraw", journal_, kMemberTimeout);
+            error ? std::unexpected{*error} : member_->call("withdraw", journal_, kMemberTimeout);
         error = reply ? std::nullopt : Error{reply.error()};
     }
     error = error ? error : end_with_own_files(copy_reason);

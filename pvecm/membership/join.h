@@ -42,7 +42,7 @@ class Join {
 
     // For `pvecm leave`: whether an interrupted join may have left guests only in its backup. It is
     // an error if they cannot come back.
-    [[nodiscard]] totem::Result<bool, std::string> has_guests_in_backup();
+    [[nodiscard]] totem::Result<bool> has_guests_in_backup();
     // After that has said yes: backs up the present state, and restores the one before the join.
     [[nodiscard]] Error give_up();
 

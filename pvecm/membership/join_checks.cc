@@ -26,7 +26,6 @@
 
 namespace pvecm::membership {
 
-using totem::Unexpected;
 using totem::config::IpAddress;
 
 namespace {
@@ -83,13 +82,13 @@ bool ring_runs_example(Context& context) {
 
 }  // namespace
 
-totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member) {
+totem::Result<ClusterInfo> ask_cluster_info(RemoteHost& member) {
     const std::int64_t before = clock_milliseconds();
     const Reply reply = member.call("cluster-info");
     const std::int64_t after = std::max(before, clock_milliseconds());
-    auto file = reply ? parse_config(reply->text("config")) : Unexpected{reply.error()};
+    auto file = reply ? parse_config(reply->text("config")) : std::unexpected{reply.error()};
     if (!file) {
-        return Unexpected{file.error()};
+        return std::unexpected{file.error()};
     }
     const auto theirs = static_cast<std::int64_t>(reply->number("time").value_or(0));
     ClusterInfo cluster{std::move(*file),

@@ -24,7 +24,7 @@ struct ClusterInfo {
     reconfig::change::Nodes offline = {};
     bool device_silent = false;
 };
-[[nodiscard]] totem::Result<ClusterInfo, std::string> ask_cluster_info(RemoteHost& member);
+[[nodiscard]] totem::Result<ClusterInfo> ask_cluster_info(RemoteHost& member);
 
 // Signs that this node has, or had, a cluster or guests of its own.
 [[nodiscard]] Problems old_state_problems(Context& context, bool keep_guests);

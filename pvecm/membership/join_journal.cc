@@ -9,15 +9,15 @@
 
 namespace pvecm::membership {
 
-totem::Result<Message, std::string> read_join_journal(const std::string& path) {
+totem::Result<Message> read_join_journal(const std::string& path) {
     if (std::error_code ignored; !std::filesystem::exists(path, ignored)) {
         return Message{};
     }
     const auto text = read_text(path);
     const auto journal = text ? Message::decode(*text) : std::nullopt;
     if (!journal || journal->text("format") != "1") {
-        return totem::Unexpected{"cannot read the progress of an earlier join in '" + path +
-                                 "'. Remove that file"};
+        return std::unexpected{"cannot read the progress of an earlier join in '" + path +
+                               "'. Remove that file"};
     }
     return *journal;
 }

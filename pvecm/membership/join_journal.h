@@ -31,7 +31,7 @@
 namespace pvecm::membership {
 
 // Empty if there is none.
-[[nodiscard]] totem::Result<Message, std::string> read_join_journal(const std::string& path);
+[[nodiscard]] totem::Result<Message> read_join_journal(const std::string& path);
 [[nodiscard]] Error save_join_journal(const Context& context, const Message& journal);
 
 // A guest's file is written under this name, recorded as arriving, and then renamed. So the cluster

@@ -73,7 +73,7 @@ Error preview_guests(Context& context, RemoteHost& member, const std::string& no
     TreeResult tree = cfs::State{};
     if (std::error_code ignored;
         std::filesystem::exists(context.var_lib + "/pve-cluster/config.db", ignored)) {
-        tree = totem::Unexpected<std::string>{"pmxcfs has them. Run quorate-move to-cfsd first"};
+        tree = std::unexpected<std::string>{"pmxcfs has them. Run quorate-move to-cfsd first"};
     }
     bool ha_runs = false;
     const Error error = with_files_mounted(context, [&] {
@@ -111,7 +111,7 @@ Error preview_guests(Context& context, RemoteHost& member, const std::string& no
 Reply answer_guest_files(Context& context, const Message& request, Channel& /*caller*/) {
     const TreeResult tree = running_tree(context);
     if (!tree) {
-        return totem::Unexpected{tree.error()};
+        return std::unexpected{tree.error()};
     }
     Message reply;
     for (const auto& [path, text] :
@@ -129,7 +129,7 @@ Error bring_guests(Context& context, Message& journal, std::ostream& out) {
     auto lock = ClusterLock::take(
         {mount_of(context), "file-storage_cfg", context.lock_path + ".storage", context.var_lib},
         context.err, kFileLockTimeout);
-    const TreeResult current = lock ? running_tree(context) : totem::Unexpected{lock.error()};
+    const TreeResult current = lock ? running_tree(context) : std::unexpected{lock.error()};
     if (!current) {
         return current.error();
     }

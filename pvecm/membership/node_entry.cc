@@ -16,7 +16,6 @@
 
 namespace pvecm::membership {
 
-using totem::Unexpected;
 using totem::config::ClusterConfig;
 using totem::config::ConfigEditor;
 using totem::config::IpAddress;
@@ -152,10 +151,10 @@ std::uint32_t id_of(Host& host, const ClusterConfig& config, const NodeConfig& n
     return v4 == found.end() ? 0 : v4->v4_value() & mask;
 }
 
-totem::Result<Placement, std::string> place_node(Host& host, const ClusterConfig& config,
-                                                 const NewNode& node, bool accept_listed) {
+totem::Result<Placement> place_node(Host& host, const ClusterConfig& config, const NewNode& node,
+                                    bool accept_listed) {
     if (config.nodes.empty() || config.nodes_are_members) {
-        return Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "the cluster's corosync.conf has no nodelist: add one first"};
     }
     Error error = check_networks(host, config.nodes.front(), node);
@@ -175,7 +174,7 @@ totem::Result<Placement, std::string> place_node(Host& host, const ClusterConfig
                 taken.at(*node.id) + "'. Without -nodeid, the lowest free id is used";
     }
     if (error) {
-        return Unexpected{*error};
+        return std::unexpected{*error};
     }
     if (listed == nullptr) {
         std::uint32_t lowest = 1;
@@ -187,12 +186,13 @@ totem::Result<Placement, std::string> place_node(Host& host, const ClusterConfig
     const std::uint32_t id = id_of(host, config, *listed);
     const std::string refusal = "can't add existing node '" + name_in_list(*listed) + "'\n";
     if (node.id.value_or(id) != id || !same_entry(host, *listed, node)) {
-        return Unexpected{refusal + "Its entry has other values. Rename the new host, or remove " +
-                          "the old entry: pvecm delnode " +
-                          totem::shell_word(name_in_list(*listed))};
+        return std::unexpected{
+            refusal + "Its entry has other values. Rename the new host, or remove " +
+            "the old entry: pvecm delnode " + totem::shell_word(name_in_list(*listed))};
     }
     if (!accept_listed) {
-        return Unexpected{refusal + "If this is that machine, or takes its place, give -force"};
+        return std::unexpected{refusal +
+                               "If this is that machine, or takes its place, give -force"};
     }
     return Placement{id, true};
 }

@@ -28,9 +28,9 @@ struct Placement {
 };
 
 // Where `node` goes in the list. `accept_listed` allows a node that is listed with the same values.
-[[nodiscard]] totem::Result<Placement, std::string> place_node(
-    Host& host, const totem::config::ClusterConfig& config, const NewNode& node,
-    bool accept_listed);
+[[nodiscard]] totem::Result<Placement> place_node(Host& host,
+                                                  const totem::config::ClusterConfig& config,
+                                                  const NewNode& node, bool accept_listed);
 
 // A line for each of the node's priorities that differs from the cluster's, which all nodes share.
 [[nodiscard]] std::string ignored_priorities(const totem::config::ClusterConfig& config,

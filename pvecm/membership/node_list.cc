@@ -14,7 +14,6 @@
 namespace pvecm::membership {
 
 using totem::Result;
-using totem::Unexpected;
 using totem::config::NodeConfig;
 
 namespace {
@@ -66,7 +65,7 @@ Error wait_for_rest(Context& context, std::uint32_t removed) {
 Error unlist_node(Context& context, const Removal& removal) {
     StagedChange change{context, removal_subject(removal.given)};
     auto draft = ConfigChange::begin(context);
-    const auto view = draft ? view_of_cluster(context) : Unexpected{draft.error()};
+    const auto view = draft ? view_of_cluster(context) : std::unexpected{draft.error()};
     if (!view) {
         return view.error();
     }
@@ -107,13 +106,13 @@ std::string not_in_cluster_text(const Context& context) {
            " - is this node part of a cluster?";
 }
 
-Result<View, std::string> view_of_cluster(Context& context) {
+Result<View> view_of_cluster(Context& context) {
     if (!context.config.exists()) {
-        return Unexpected{not_in_cluster_text(context)};
+        return std::unexpected{not_in_cluster_text(context)};
     }
     auto view = context.cluster.look();
     if (!view) {
-        return Unexpected{view.error().text};
+        return std::unexpected{view.error().text};
     }
     return std::move(*view);
 }
@@ -122,18 +121,18 @@ bool is_member(const View& view, std::uint32_t id) {
     return std::ranges::count(view.members, totem::NodeId{id}, &Member::id) != 0;
 }
 
-Result<ConfigFile, std::string> parse_config(std::string text) {
+Result<ConfigFile> parse_config(std::string text) {
     auto loaded = totem::host::parse_on_host(text, "corosync.conf", {});
     if (!loaded.draft) {
-        return Unexpected{to_string(loaded.problems.front())};
+        return std::unexpected{to_string(loaded.problems.front())};
     }
     return ConfigFile{std::move(text), std::move(*loaded.draft)};
 }
 
-Result<ConfigFile, std::string> read_shared_config(const Context& context) {
+Result<ConfigFile> read_shared_config(const Context& context) {
     auto text = read_text(context.shared_config_path);
     if (!text) {
-        return Unexpected{text.error() + "\nIs cfsd running? systemctl status cfsd"};
+        return std::unexpected{text.error() + "\nIs cfsd running? systemctl status cfsd"};
     }
     return parse_config(std::move(*text));
 }

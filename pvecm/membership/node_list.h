@@ -12,16 +12,16 @@ namespace pvecm::membership {
 
 [[nodiscard]] std::string not_in_cluster_text(const Context& context);
 // The ring daemon's view; an error if this node is in no cluster.
-[[nodiscard]] totem::Result<View, std::string> view_of_cluster(Context& context);
+[[nodiscard]] totem::Result<View> view_of_cluster(Context& context);
 [[nodiscard]] bool is_member(const View& view, std::uint32_t id);
 
 struct ConfigFile {
     std::string text;
     totem::config::ClusterConfig config;
 };
-[[nodiscard]] totem::Result<ConfigFile, std::string> parse_config(std::string text);
+[[nodiscard]] totem::Result<ConfigFile> parse_config(std::string text);
 // The cluster's corosync.conf, read without a lock.
-[[nodiscard]] totem::Result<ConfigFile, std::string> read_shared_config(const Context& context);
+[[nodiscard]] totem::Result<ConfigFile> read_shared_config(const Context& context);
 
 struct Removal {
     std::string node;  // a name or an address

@@ -43,16 +43,16 @@ Error OwnFiles::check() const {
                           guests::plan_return({now, before, node}, arrived).problems);
 }
 
-totem::Result<bool, std::string> OwnFiles::set_aside(const std::string& reason) {
+totem::Result<bool> OwnFiles::set_aside(const std::string& reason) {
     const std::string copy = state_.new_backup_path(reason);
     const Error backlog_error = context_.daemons.store_backlog();
     if (const Error error = state_.back_up(copy)) {
-        return totem::Unexpected{*error};
+        return std::unexpected{*error};
     }
     const TreeResult saved = saved_tree(journal_.text("backup"));
     const TreeResult present = saved_tree(copy);  // an interrupted restore leaves a broken one
     if (!saved || (present && backlog_error)) {
-        return totem::Unexpected{saved ? *backlog_error : saved.error()};
+        return std::unexpected{saved ? *backlog_error : saved.error()};
     }
     if (std::error_code ignored; present && is_own(present->tree(), saved->tree())) {
         std::filesystem::remove_all(copy, ignored);
@@ -124,7 +124,7 @@ Error OwnFiles::remove_arrived_guests() {
 
 Error OwnFiles::add_guests_of(const std::string& interim) {
     const TreeResult saved = saved_tree(interim);
-    const TreeResult present = saved ? running_tree(context_) : totem::Unexpected{saved.error()};
+    const TreeResult present = saved ? running_tree(context_) : std::unexpected{saved.error()};
     if (!present) {
         return present.error();
     }

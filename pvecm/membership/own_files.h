@@ -29,7 +29,7 @@ class OwnFiles {
     [[nodiscard]] bool is_own(const cfs::TreeView& present, const cfs::TreeView& saved) const;
     [[nodiscard]] bool keeps_present_guests() const;
     // Whether the present database is still the node's own, and needs no copy.
-    [[nodiscard]] totem::Result<bool, std::string> set_aside(const std::string& reason);
+    [[nodiscard]] totem::Result<bool> set_aside(const std::string& reason);
     [[nodiscard]] Error replace_state(const std::string& reason);
     [[nodiscard]] Error remove_arrived_guests();
     [[nodiscard]] Error add_guests_of(const std::string& interim);

@@ -17,7 +17,6 @@
 namespace pvecm::membership {
 
 using totem::Result;
-using totem::Unexpected;
 
 namespace {
 
@@ -25,7 +24,7 @@ namespace {
 constexpr std::chrono::minutes kJoinStepTimeout{5};
 
 // The request comes from another machine, and its values go into corosync.conf.
-Result<NewNode, std::string> node_of_request(const Message& request) {
+Result<NewNode> node_of_request(const Message& request) {
     NewNode node{request.text("name")};
     bool valid = is_node_name(node.name);
     for (const auto& [field, value] :
@@ -44,7 +43,7 @@ Result<NewNode, std::string> node_of_request(const Message& request) {
         }
     }
     if (!valid || node.id == 0U) {
-        return Unexpected<std::string>{"the request has an invalid name, address or number"};
+        return std::unexpected<std::string>{"the request has an invalid name, address or number"};
     }
     return node;
 }
@@ -67,12 +66,12 @@ class Admission {
 
     [[nodiscard]] Reply prepare(IfListed if_listed) {
         const auto view = view_of_cluster(context_);
-        const auto file = view ? read_shared_config(context_) : Unexpected{view.error()};
+        const auto file = view ? read_shared_config(context_) : std::unexpected{view.error()};
         const auto placement =
             file ? place_node(context_.host, file->config, node_, if_listed != IfListed::kRefuse)
-                 : Unexpected{file.error()};
+                 : std::unexpected{file.error()};
         if (!placement) {
-            return Unexpected{placement.error()};
+            return std::unexpected{placement.error()};
         }
         context_.err << ignored_priorities(file->config, node_);
         placement_ = *placement;
@@ -87,7 +86,7 @@ class Admission {
             error = check_offline();
         }
         if (error) {
-            return Unexpected{*error};
+            return std::unexpected{*error};
         }
         Message offer{{"config", text_},
                       {"nodeid", std::to_string(placement_.id)},
@@ -107,9 +106,9 @@ class Admission {
         const auto resolved = resolve_here(context_, text_);
         const auto silent = resolved
                                 ? silent_networks(*resolved, totem::NodeId{placement_.id}, token)
-                                : Unexpected{resolved.error()};
+                                : std::unexpected{resolved.error()};
         if (!silent) {
-            return Unexpected{silent.error()};
+            return std::unexpected{silent.error()};
         }
         std::string digits;
         for (const unsigned network : *silent) {
@@ -123,10 +122,10 @@ class Admission {
         const std::string key_path = file ? key_path_of(context_, file->config) : "";
         const auto key = key_path.empty() ? std::string{} : read_text(key_path);
         if (!key) {
-            return Unexpected{key.error()};
+            return std::unexpected{key.error()};
         }
         if (const Error error = placement_.listed ? wait_until_listed() : change_.run()) {
-            return Unexpected{*error};
+            return std::unexpected{*error};
         }
         if (change_.written()) {
             text_ = change_.written()->text;
@@ -227,8 +226,7 @@ std::string key_path_of(const Context& context, const totem::config::ClusterConf
     return totem.keyfile.empty() ? context.key_path : totem.keyfile;
 }
 
-Result<totem::config::ResolvedConfig, std::string> resolve_here(Context& context,
-                                                                const std::string& text) {
+Result<totem::config::ResolvedConfig> resolve_here(Context& context, const std::string& text) {
     auto file = candidate_of(context, text, "corosync.conf");
     auto verdict = totem::config::examine(std::move(file.loaded), file.facts, resolve_options());
     if (verdict.resolved) {
@@ -238,14 +236,14 @@ Result<totem::config::ResolvedConfig, std::string> resolve_here(Context& context
     for (const auto& problem : verdict.problems) {
         lines += (lines.empty() ? "" : "\n") + to_string(problem);
     }
-    return Unexpected{lines};
+    return std::unexpected{lines};
 }
 
 Reply answer_cluster_info(Context& context, const Message& /*request*/, Channel& /*caller*/) {
     const auto view = view_of_cluster(context);
-    const auto file = view ? read_shared_config(context) : Unexpected{view.error()};
+    const auto file = view ? read_shared_config(context) : std::unexpected{view.error()};
     if (!file) {
-        return Unexpected{file.error()};
+        return std::unexpected{file.error()};
     }
     Message info{{"config", file->text},
                  {"nodeid", std::to_string(totem::raw(view->self))},
@@ -266,10 +264,10 @@ Reply answer_join(Context& context, const Message& request, Channel& caller) {
     using IfListed = Admission::IfListed;
     auto node = node_of_request(request);
     if (!node) {
-        return Unexpected{node.error()};
+        return std::unexpected{node.error()};
     }
     if (const Error error = make_room_for(context, *node)) {
-        return Unexpected{*error};
+        return std::unexpected{*error};
     }
     Admission admission(context, std::move(*node));
     const IfListed forced = request.has("force") ? IfListed::kAcceptIfOffline : IfListed::kRefuse;
@@ -291,17 +289,17 @@ Reply answer_join(Context& context, const Message& request, Channel& caller) {
             break;
         }
     }
-    return Unexpected<std::string>{"the join was interrupted"};
+    return std::unexpected<std::string>{"the join was interrupted"};
 }
 
 Reply answer_withdraw(Context& context, const Message& request, Channel& /*caller*/) {
     const auto node = node_of_request(request);
     if (!node) {
-        return Unexpected{node.error()};
+        return std::unexpected{node.error()};
     }
     const Removal removal{node->name, true, count_node_files(context, node->name) == 0};
     if (const Error error = remove_node(context, removal)) {
-        return Unexpected{*error};
+        return std::unexpected{*error};
     }
     return Message{};
 }

@@ -36,7 +36,7 @@ namespace pvecm::membership {
 [[nodiscard]] std::string key_path_of(const Context& context,
                                       const totem::config::ClusterConfig& config);
 // What totemd would run with on this host, or the problems that would keep it from starting.
-[[nodiscard]] totem::Result<totem::config::ResolvedConfig, std::string> resolve_here(
-    Context& context, const std::string& text);
+[[nodiscard]] totem::Result<totem::config::ResolvedConfig> resolve_here(Context& context,
+                                                                        const std::string& text);
 
 }  // namespace pvecm::membership

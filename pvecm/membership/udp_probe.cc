@@ -96,20 +96,20 @@ class ProbedPath {
 
 }  // namespace
 
-totem::Result<std::vector<unsigned>, std::string> silent_networks(
-    const totem::config::ResolvedConfig& config, totem::NodeId peer, const std::string& token) {
+totem::Result<std::vector<unsigned>> silent_networks(const totem::config::ResolvedConfig& config,
+                                                     totem::NodeId peer, const std::string& token) {
     const auto other = std::ranges::find(config.nodes, peer, &totem::config::ResolvedNode::id);
     if (other == config.nodes.end()) {
-        return totem::Unexpected{"node " + std::to_string(totem::raw(peer)) + " is not listed"};
+        return std::unexpected{"node " + std::to_string(totem::raw(peer)) + " is not listed"};
     }
     std::vector<ProbedPath> paths;
     for (std::size_t i = 0; i < config.links.size(); ++i) {
         const IpAddress& address = other->addresses[i];
         if (!address.is_unspecified() && !paths.emplace_back(config.links[i]).open(address)) {
-            return totem::Unexpected{"ring" + std::to_string(paths.back().network()) +
-                                     ": cannot send UDP from " + config.links[i].local.to_string() +
-                                     " to " + address.to_string() + " - " +
-                                     std::generic_category().message(errno)};
+            return std::unexpected{"ring" + std::to_string(paths.back().network()) +
+                                   ": cannot send UDP from " + config.links[i].local.to_string() +
+                                   " to " + address.to_string() + " - " +
+                                   std::generic_category().message(errno)};
         }
     }
     const auto all_confirmed = [&] {

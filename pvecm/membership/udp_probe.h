@@ -14,7 +14,7 @@
 namespace pvecm::membership {
 
 // The numbers of the networks on which nothing arrived from `peer` within two seconds.
-[[nodiscard]] totem::Result<std::vector<unsigned>, std::string> silent_networks(
+[[nodiscard]] totem::Result<std::vector<unsigned>> silent_networks(
     const totem::config::ResolvedConfig& config, totem::NodeId peer, const std::string& token);
 
 }  // namespace pvecm::membership

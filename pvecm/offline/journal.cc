@@ -36,7 +36,7 @@ std::vector<std::string> record_names(const std::string& directory) {
 
 }  // namespace
 
-totem::Result<std::optional<Journal>, std::string> Journal::load(const Context& context) {
+totem::Result<std::optional<Journal>> Journal::load(const Context& context) {
     const std::string path = journal_path(context);
     std::error_code ignored;
     if (!std::filesystem::exists(path, ignored)) {
@@ -45,8 +45,8 @@ totem::Result<std::optional<Journal>, std::string> Journal::load(const Context& 
     const auto text = read_text(path);
     const auto stored = text ? Message::decode(*text) : std::nullopt;
     if (!stored || stored->text("format") != "1") {
-        return totem::Unexpected{"cannot read the progress of an earlier change in '" + path +
-                                 "'. Remove that file"};
+        return std::unexpected{"cannot read the progress of an earlier change in '" + path +
+                               "'. Remove that file"};
     }
     Journal journal{.run = stored->text("run"),
                     .original = stored->text("original"),

@@ -23,8 +23,7 @@ struct Journal {
     std::map<std::string, std::string> records = {};
 
     // None if there is none.
-    [[nodiscard]] static totem::Result<std::optional<Journal>, std::string> load(
-        const Context& context);
+    [[nodiscard]] static totem::Result<std::optional<Journal>> load(const Context& context);
     [[nodiscard]] Error save(const Context& context) const;
     static void remove(const Context& context);
 

@@ -18,7 +18,6 @@
 namespace pvecm::offline {
 
 namespace config = totem::config;
-using totem::Unexpected;
 
 namespace {
 
@@ -155,27 +154,27 @@ std::string host_file(const Context& context) {
 
 Reply check_node(Context& context, const Message& request) {
     if (const Error error = check_cfsd_answers(context)) {
-        return Unexpected{*error};
+        return std::unexpected{*error};
     }
     const std::string text = request.text("text");
     const std::string tree = tree_file(context, "corosync.conf").value_or("");
     if (!context.config.exists() && tree.empty()) {
-        return Unexpected<std::string>{"it is in no cluster. pvecm add joins a new node"};
+        return std::unexpected<std::string>{"it is in no cluster. pvecm add joins a new node"};
     }
     const auto verdict = examine_successor(context, {}, text, request.text("file_name"));
     const auto file = verdict.config ? membership::resolve_here(context, text)
-                                     : Unexpected{to_string(verdict.problems.front())};
-    const auto journal = file ? Journal::load(context) : Unexpected{file.error()};
+                                     : std::unexpected{to_string(verdict.problems.front())};
+    const auto journal = file ? Journal::load(context) : std::unexpected{file.error()};
     Error error = journal ? check_own_entry(context, *file, request.number("id").value_or(0))
                           : journal.error();
     error = error ? error : check_nothing_fences(context);
     if (error) {
-        return Unexpected{*error};
+        return std::unexpected{*error};
     }
     const std::string key_path = membership::key_path_of(context, *verdict.config);
     const auto key = key_path.empty() ? std::string{} : read_text(key_path);
     if (!key) {
-        return Unexpected{key.error()};
+        return std::unexpected{key.error()};
     }
     const std::string host = host_file(context);
     const bool resumed = *journal && (*journal)->is_unfinished(host, tree);

@@ -193,7 +193,7 @@ Reply answer_step(Context& context, const Message& request, Channel& caller) {
                         : step == "files"  ? check_files(context, request)
                         : step == "device" ? settle_device(context, caller)
                                            : change_node(context, step, request);
-    return error ? Reply{totem::Unexpected{*error}} : Message{};
+    return error ? Reply{std::unexpected{*error}} : Message{};
 }
 
 }  // namespace pvecm::offline

@@ -122,11 +122,11 @@ Reply answer_probe(Context& /*context*/, const Message& request, Channel& caller
         const std::string number = std::to_string(probers.size());
         auto options = prober_options(request, probers.size());
         if (!options || (machines != 0 && machines != options->addresses.size())) {
-            return totem::Unexpected{"invalid addresses for network " + number};
+            return std::unexpected{"invalid addresses for network " + number};
         }
         machines = options->addresses.size();
         if (auto error = probers.emplace_back().open(std::move(*options))) {
-            return totem::Unexpected{std::move(*error)};
+            return std::unexpected{std::move(*error)};
         }
         reply.set("port." + number, std::to_string(probers.back().port()));
     }
@@ -134,14 +134,14 @@ Reply answer_probe(Context& /*context*/, const Message& request, Channel& caller
     for (; !caller.send(reply); reply = {}) {
         const auto step = caller.receive(RemoteHost::kReplyTimeout);
         if (!step) {
-            return totem::Unexpected{step.error()};
+            return std::unexpected{step.error()};
         }
         if (step->text("request") == "report") {
             return arrivals_report(probers, machines);
         }
         take_step(probers, *step, mtu);
     }
-    return totem::Unexpected<std::string>{"the connection was closed"};
+    return std::unexpected<std::string>{"the connection was closed"};
 }
 
 }  // namespace pvecm::preflight

@@ -26,9 +26,8 @@ std::string subnet_name(Subnet subnet) {
 }
 
 // Each machine's address is one of `listed`, or else its first in the subnet.
-totem::Result<Network, std::string> network_in(std::span<const Machine> machines,
-                                               const Subnet& subnet,
-                                               const std::set<IpAddress>& listed = {}) {
+totem::Result<Network> network_in(std::span<const Machine> machines, const Subnet& subnet,
+                                  const std::set<IpAddress>& listed = {}) {
     Network network{subnet_name(subnet)};
     const auto in_subnet = [&](const HostInterface& one) {
         return one.address.same_network(subnet.address, subnet.prefix);
@@ -41,13 +40,13 @@ totem::Result<Network, std::string> network_in(std::span<const Machine> machines
             found = std::ranges::find_if(machine.interfaces, in_subnet);
         }
         if (found == machine.interfaces.end()) {
-            return totem::Unexpected{machine.name + " has no address in " + network.name +
-                                     " on an interface that is up. Give it one, or choose the "
-                                     "networks with -network"};
+            return std::unexpected{machine.name + " has no address in " + network.name +
+                                   " on an interface that is up. Give it one, or choose the "
+                                   "networks with -network"};
         }
         if (std::ranges::count(network.addresses, found->address.without_scope()) != 0) {
-            return totem::Unexpected{machine.name + " has the same address as another machine: " +
-                                     found->address.to_string()};
+            return std::unexpected{machine.name + " has the same address as another machine: " +
+                                   found->address.to_string()};
         }
         network.addresses.push_back(found->address.without_scope());
     }
@@ -65,12 +64,12 @@ Networks named_networks(std::span<const Machine> machines, std::string_view subn
         const auto address = IpAddress::parse(text.substr(0, slash));
         const auto prefix = parse_decimal(text.substr(slash + 1));
         if (!address || !prefix || *prefix > (address->is_v4() ? 32U : 128U)) {
-            return totem::Unexpected{"network: '" + std::string(text) +
-                                     "' is not a subnet such as 10.0.0.0/24"};
+            return std::unexpected{"network: '" + std::string(text) +
+                                   "' is not a subnet such as 10.0.0.0/24"};
         }
         auto network = network_in(machines, {*address, static_cast<unsigned>(*prefix)});
         if (!network) {
-            return totem::Unexpected{network.error()};
+            return std::unexpected{network.error()};
         }
         networks.push_back(std::move(*network));
     }
@@ -86,8 +85,8 @@ Networks cluster_networks(std::span<const Machine> machines,
         const auto local =
             std::ranges::find(own, link.local.without_scope(), &HostInterface::address);
         if (local == own.end()) {
-            return totem::Unexpected{"no interface that is up has this node's address " +
-                                     link.local.to_string()};
+            return std::unexpected{"no interface that is up has this node's address " +
+                                   link.local.to_string()};
         }
         std::set<IpAddress> listed;
         for (const totem::config::ResolvedNode& node : cluster.nodes) {
@@ -95,7 +94,7 @@ Networks cluster_networks(std::span<const Machine> machines,
         }
         auto network = network_in(machines, {local->address, local->prefix}, listed);
         if (!network) {
-            return totem::Unexpected{network.error()};
+            return std::unexpected{network.error()};
         }
         network->port = link.port;
         network->ttl = link.ttl;
@@ -118,7 +117,7 @@ Networks shared_networks(std::span<const Machine> machines) {
         }
     }
     if (networks.empty()) {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "the machines have no subnet in common. If a router joins them, give -network a subnet "
             "that includes them all, such as 10.0.0.0/8"};
     }

@@ -12,7 +12,7 @@
 namespace pvecm::preflight {
 
 // The first machine is always this one.
-using Networks = totem::Result<std::vector<Network>, std::string>;
+using Networks = totem::Result<std::vector<Network>>;
 
 // `subnets` is "10.0.0.0/24,fd00::/64".
 [[nodiscard]] Networks named_networks(std::span<const Machine> machines, std::string_view subnets);

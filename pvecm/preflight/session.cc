@@ -49,7 +49,7 @@ std::optional<std::string> Session::connect(Context& context,
     return error;
 }
 
-std::optional<std::string> Session::add(totem::Result<RemoteHost, std::string> host) {
+std::optional<std::string> Session::add(totem::Result<RemoteHost> host) {
     if (!host) {
         return host.error();
     }

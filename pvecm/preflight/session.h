@@ -31,7 +31,7 @@ class Session {
     [[nodiscard]] std::optional<std::string> measure(Survey& survey, const Run& run);
 
   private:
-    [[nodiscard]] std::optional<std::string> add(totem::Result<RemoteHost, std::string> host);
+    [[nodiscard]] std::optional<std::string> add(totem::Result<RemoteHost> host);
     // All machines work on it at once. Their replies are in replies_.
     [[nodiscard]] std::optional<std::string> ask_all(const std::string& request,
                                                      Message arguments = {});

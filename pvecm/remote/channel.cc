@@ -39,12 +39,12 @@ std::optional<std::string> Channel::send(const Message& message) {
     return std::nullopt;
 }
 
-totem::Result<std::optional<Message>, std::string> Channel::take_frame() {
+totem::Result<std::optional<Message>> Channel::take_frame() {
     const std::size_t start = buffer_.find(kFrameTag);
     const std::size_t end = buffer_.find('\n', start);
     if (end == std::string::npos) {
         if (buffer_.size() + skipped_ > kSkippedBytesMax) {
-            return totem::Unexpected<std::string>{kMalformedFrame};
+            return std::unexpected<std::string>{kMalformedFrame};
         }
         return std::optional<Message>{};
     }
@@ -53,34 +53,34 @@ totem::Result<std::optional<Message>, std::string> Channel::take_frame() {
     const std::size_t blank = head.find(' ');
     const auto version = parse_decimal(head.substr(0, blank));
     if (version && *version != kRemoteVersion) {
-        return totem::Unexpected{"incompatible versions of pvecm: the other machine uses format " +
-                                 std::to_string(*version) + " and this one " +
-                                 std::to_string(kRemoteVersion) +
-                                 ". Install the same release on both"};
+        return std::unexpected{"incompatible versions of pvecm: the other machine uses format " +
+                               std::to_string(*version) + " and this one " +
+                               std::to_string(kRemoteVersion) +
+                               ". Install the same release on both"};
     }
     const auto length = parse_decimal(head.substr(blank + 1));
     if (!version || blank == std::string_view::npos || !length || *length > kFrameBytesMax) {
-        return totem::Unexpected<std::string>{kMalformedFrame};
+        return std::unexpected<std::string>{kMalformedFrame};
     }
     if (buffer_.size() - end - 1 < *length) {
         return std::optional<Message>{};
     }
     auto message = Message::decode(std::string_view{buffer_}.substr(end + 1, *length));
     if (!message) {
-        return totem::Unexpected<std::string>{kMalformedFrame};
+        return std::unexpected<std::string>{kMalformedFrame};
     }
     skipped_ += start;
     buffer_.erase(0, end + 1 + *length);
     return message;
 }
 
-totem::Result<Message, std::string> Channel::receive(std::chrono::milliseconds timeout) {
+totem::Result<Message> Channel::receive(std::chrono::milliseconds timeout) {
     using std::chrono::milliseconds;
     const auto deadline = std::chrono::steady_clock::now() + timeout;
     for (;;) {
         auto frame = take_frame();
         if (!frame) {
-            return totem::Unexpected{frame.error()};
+            return std::unexpected{frame.error()};
         }
         if (*frame) {
             return std::move(**frame);
@@ -91,8 +91,8 @@ totem::Result<Message, std::string> Channel::receive(std::chrono::milliseconds t
         const auto wait = std::clamp(left, milliseconds{0}, milliseconds{60'000});
         const int ready = ::poll(&readable, 1, static_cast<int>(wait.count()));
         if (ready <= 0 && left.count() <= 0) {
-            return totem::Unexpected{"no reply within " + std::to_string(timeout.count() / 1000) +
-                                     " s"};
+            return std::unexpected{"no reply within " + std::to_string(timeout.count() / 1000) +
+                                   " s"};
         }
         if (ready <= 0) {
             continue;
@@ -101,7 +101,7 @@ totem::Result<Message, std::string> Channel::receive(std::chrono::milliseconds t
         const ssize_t got = ::read(in_.get(), chunk.data(), chunk.size());
         if (got == 0 || (got < 0 && errno != EINTR && errno != EAGAIN)) {
             ended_ = true;
-            return totem::Unexpected<std::string>{kConnectionClosed};
+            return std::unexpected<std::string>{kConnectionClosed};
         }
         buffer_.append(chunk.data(), got < 0 ? 0 : static_cast<std::size_t>(got));
     }

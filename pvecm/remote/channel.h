@@ -28,7 +28,7 @@ class Channel {
 
     // Returns the error, if any.
     [[nodiscard]] std::optional<std::string> send(const Message& message);
-    [[nodiscard]] totem::Result<Message, std::string> receive(std::chrono::milliseconds timeout);
+    [[nodiscard]] totem::Result<Message> receive(std::chrono::milliseconds timeout);
 
     // Whether receive() has seen the end of the stream.
     [[nodiscard]] bool ended() const { return ended_; }
@@ -37,7 +37,7 @@ class Channel {
 
   private:
     // None until a whole frame is buffered.
-    totem::Result<std::optional<Message>, std::string> take_frame();
+    totem::Result<std::optional<Message>> take_frame();
 
     totem::net::FileDescriptor in_;
     totem::net::FileDescriptor out_;

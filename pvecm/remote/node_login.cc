@@ -15,7 +15,7 @@ namespace pvecm {
 namespace {
 
 // A child reads it, since that hangs if cfsd does.
-totem::Result<std::string, std::string> read_from_mount(const std::string& path) {
+totem::Result<std::string> read_from_mount(const std::string& path) {
     return run_to_end({"cat", path}, totemctl::health::under_load(std::chrono::seconds{3}));
 }
 
@@ -40,10 +40,9 @@ std::vector<std::string> login_targets(Context& context, const std::string& name
     return targets.empty() ? std::vector{name} : targets;
 }
 
-totem::Result<RemoteHost, std::string> log_in_to_node(const Context& context,
-                                                      const std::string& name,
-                                                      const std::vector<std::string>& targets,
-                                                      const HostCheck& check, bool key_only) {
+totem::Result<RemoteHost> log_in_to_node(const Context& context, const std::string& name,
+                                         const std::vector<std::string>& targets,
+                                         const HostCheck& check, bool key_only) {
     Login::Options options = login_options(context, name);
     options.key_only = key_only;
     std::string errors;
@@ -57,7 +56,7 @@ totem::Result<RemoteHost, std::string> log_in_to_node(const Context& context,
         errors += target == name ? "" : "node " + name + ": ";
         errors += wrong ? *wrong : host.error();
     }
-    return totem::Unexpected{errors};
+    return std::unexpected{errors};
 }
 
 std::optional<int> exit_status_on_node(Context& context, const std::string& name,

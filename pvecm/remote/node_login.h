@@ -19,9 +19,11 @@ namespace pvecm {
 using HostCheck = std::function<std::optional<std::string>(RemoteHost&)>;
 
 // Tries one target after the other. The error has each attempt. For `key_only`, see Login.
-[[nodiscard]] totem::Result<RemoteHost, std::string> log_in_to_node(
-    const Context& context, const std::string& name, const std::vector<std::string>& targets,
-    const HostCheck& check = {}, bool key_only = false);
+[[nodiscard]] totem::Result<RemoteHost> log_in_to_node(const Context& context,
+                                                       const std::string& name,
+                                                       const std::vector<std::string>& targets,
+                                                       const HostCheck& check = {},
+                                                       bool key_only = false);
 
 // Runs a command there over ssh, which asks the user nothing. `words` must be safe for a shell.
 // None if no target lets it in within seconds.

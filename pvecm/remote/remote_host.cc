@@ -34,10 +34,10 @@ RemoteHost::~RemoteHost() {
     static_cast<void>(child_.wait(std::chrono::seconds{1}));
 }
 
-totem::Result<RemoteHost, std::string> RemoteHost::connect(const Login& login) {
+totem::Result<RemoteHost> RemoteHost::connect(const Login& login) {
     const std::string& host = login.host();
     if (!is_safe_host(host)) {
-        return totem::Unexpected{"'" + host + "' is neither an IP address nor a host name"};
+        return std::unexpected{"'" + host + "' is neither an IP address nor a host name"};
     }
     std::vector<std::string> command = login.ssh_options();
     command.insert(command.begin(),
@@ -50,20 +50,18 @@ totem::Result<RemoteHost, std::string> RemoteHost::connect(const Login& login) {
     return session;
 }
 
-totem::Result<RemoteHost, std::string> RemoteHost::local(const std::string& name) {
+totem::Result<RemoteHost> RemoteHost::local(const std::string& name) {
     std::error_code ignored;
     return open(name, {std::filesystem::read_symlink("/proc/self/exe", ignored), "remote"},
                 Login{name, {}});
 }
 
-totem::Result<RemoteHost, std::string> RemoteHost::open(const std::string& name,
-                                                        std::vector<std::string> command,
-                                                        const Login& login) {
+totem::Result<RemoteHost> RemoteHost::open(const std::string& name,
+                                           std::vector<std::string> command, const Login& login) {
     using totem::net::FileDescriptor;
     std::array<int, 2> ends{};
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) {
-        return totem::Unexpected{"cannot make a socket - " +
-                                 std::generic_category().message(errno)};
+        return std::unexpected{"cannot make a socket - " + std::generic_category().message(errno)};
     }
     Channel channel(FileDescriptor{ends[0]}, FileDescriptor{::fcntl(ends[0], F_DUPFD_CLOEXEC, 0)});
     FileDescriptor theirs(ends[1]);
@@ -74,12 +72,11 @@ totem::Result<RemoteHost, std::string> RemoteHost::open(const std::string& name,
                                                       .environment = login.environment()});
     theirs = {};
     if (!child) {
-        return totem::Unexpected{child.error()};
+        return std::unexpected{child.error()};
     }
     if (const auto greeting = channel.receive(kLoginTimeout); !greeting) {
-        return totem::Unexpected{channel.ended()
-                                     ? login.failure(child->wait(std::chrono::seconds{2}))
-                                     : name + ": " + greeting.error()};
+        return std::unexpected{channel.ended() ? login.failure(child->wait(std::chrono::seconds{2}))
+                                               : name + ": " + greeting.error()};
     }
     return RemoteHost{name, std::move(*child), std::move(channel)};
 }
@@ -87,7 +84,7 @@ totem::Result<RemoteHost, std::string> RemoteHost::open(const std::string& name,
 Reply RemoteHost::call(std::string_view request, Message arguments,
                        std::chrono::milliseconds timeout) {
     if (auto error = send(request, std::move(arguments))) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     return receive(timeout);
 }
@@ -101,7 +98,7 @@ std::optional<std::string> RemoteHost::send(std::string_view request, Message ar
 Reply RemoteHost::receive(std::chrono::milliseconds timeout) {
     Reply reply = channel_.receive(timeout);
     if (!reply || reply->has("error")) {
-        return totem::Unexpected{name_ + ": " + (reply ? reply->text("error") : reply.error())};
+        return std::unexpected{name_ + ": " + (reply ? reply->text("error") : reply.error())};
     }
     return reply;
 }

@@ -22,16 +22,16 @@ namespace pvecm {
 // Whether ssh may get this name, which it hands to a shell for a ProxyCommand.
 [[nodiscard]] bool is_safe_host(const std::string& host);
 
-using Reply = totem::Result<Message, std::string>;
+using Reply = totem::Result<Message>;
 
 class RemoteHost {
   public:
     static constexpr std::chrono::seconds kReplyTimeout{60};
 
     // Logs in as root.
-    [[nodiscard]] static totem::Result<RemoteHost, std::string> connect(const Login& login);
+    [[nodiscard]] static totem::Result<RemoteHost> connect(const Login& login);
     // The same session with this machine, without ssh. `name` is for error messages.
-    [[nodiscard]] static totem::Result<RemoteHost, std::string> local(const std::string& name);
+    [[nodiscard]] static totem::Result<RemoteHost> local(const std::string& name);
 
     RemoteHost(RemoteHost&&) noexcept = default;
     RemoteHost& operator=(RemoteHost&&) = delete;
@@ -50,9 +50,8 @@ class RemoteHost {
 
   private:
     RemoteHost(std::string name, totem::process::ChildProcess child, Channel channel);
-    static totem::Result<RemoteHost, std::string> open(const std::string& name,
-                                                       std::vector<std::string> command,
-                                                       const Login& login);
+    static totem::Result<RemoteHost> open(const std::string& name, std::vector<std::string> command,
+                                          const Login& login);
 
     std::string name_;
     totem::process::ChildProcess child_;

@@ -122,7 +122,7 @@ class NameSearch {
     NameSearch(const Place& place, std::string_view text, std::string_view name)
         : place_(place), text_(text), name_(name) {}
 
-    totem::Result<Matches, std::string> run() {
+    totem::Result<Matches> run() {
         std::string error;
         if (place_.syntax == Syntax::kNodeList || place_.syntax == Syntax::kMapping) {
             error = search_sections();
@@ -132,7 +132,7 @@ class NameSearch {
             std::ranges::for_each(guests::lines_of(text_), [this](auto line) { search(line); });
         }
         if (!error.empty()) {
-            return totem::Unexpected{error};
+            return std::unexpected{error};
         }
         std::ranges::stable_sort(found_, {}, &Match::offset);
         return found_;
@@ -300,8 +300,8 @@ class NameSearch {
 
 std::span<const Place> places() { return kPlaces; }
 
-totem::Result<Matches, std::string> matches_in(const Place& place, std::string_view text,
-                                               std::string_view name) {
+totem::Result<Matches> matches_in(const Place& place, std::string_view text,
+                                  std::string_view name) {
     if (name.empty() || word_offsets(text, name, {'-'}).empty()) {
         return Matches{};
     }

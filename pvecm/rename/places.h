@@ -45,9 +45,9 @@ struct Match {
 };
 
 // In the order of the text. A text without the name is not parsed, and so has no error.
-[[nodiscard]] totem::Result<std::vector<Match>, std::string> matches_in(const Place& place,
-                                                                        std::string_view text,
-                                                                        std::string_view name);
+[[nodiscard]] totem::Result<std::vector<Match>> matches_in(const Place& place,
+                                                           std::string_view text,
+                                                           std::string_view name);
 
 // `matches` are those of `from` in `text`, at a place whose action is kEdit.
 [[nodiscard]] std::string with_new_name(std::string text, const std::vector<Match>& matches,

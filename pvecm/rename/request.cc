@@ -27,7 +27,7 @@ membership::Error check_new_name(const std::string& name) {
 
 membership::Error read_cluster(Context& context, Request& request) {
     auto view = membership::view_of_cluster(context);
-    auto file = view ? membership::read_shared_config(context) : totem::Unexpected{view.error()};
+    auto file = view ? membership::read_shared_config(context) : std::unexpected{view.error()};
     if (!file) {
         return file.error() + "\nNothing was changed. 'pvecm explain' says what to do";
     }
@@ -42,8 +42,8 @@ membership::Error read_cluster(Context& context, Request& request) {
 
 }  // namespace
 
-totem::Result<Request, std::string> Request::read(Context& context, const std::string& to,
-                                                  const std::string& from) {
+totem::Result<Request> Request::read(Context& context, const std::string& to,
+                                     const std::string& from) {
     Request request{.from = from,
                     .to = to,
                     .from_is_given = !from.empty(),
@@ -56,7 +56,7 @@ totem::Result<Request, std::string> Request::read(Context& context, const std::s
         error = read_cluster(context, request);
     }
     if (error) {
-        return totem::Unexpected{*error};
+        return std::unexpected{*error};
     }
     // A host that had the new name beforehand may have the old one nowhere else.
     const std::string unfinished = request.stored.staged == to ? request.stored.former : "";

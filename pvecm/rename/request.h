@@ -28,9 +28,8 @@ struct Request {
     std::optional<std::uint32_t> position = {};  // of this node in the node list of `file`
 
     // `from` is empty unless the administrator gives it.
-    [[nodiscard]] static totem::Result<Request, std::string> read(Context& context,
-                                                                  const std::string& to,
-                                                                  const std::string& from);
+    [[nodiscard]] static totem::Result<Request> read(Context& context, const std::string& to,
+                                                     const std::string& from);
 
     // Whether the next boot gives the node its new name everywhere but in /etc/pve.
     [[nodiscard]] bool boots_with_new_name() const {

@@ -146,7 +146,7 @@ Error replace_host_file(const std::string& path, const std::string& text) {
 Error drop_name_on_host(Context& context, const View& view) {
     const std::string path = context.config.path();
     const auto text = read_text(path);
-    const auto file = text ? membership::parse_config(*text) : totem::Unexpected{text.error()};
+    const auto file = text ? membership::parse_config(*text) : std::unexpected{text.error()};
     if (!file) {
         return file.error();
     }

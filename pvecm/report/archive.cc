@@ -17,15 +17,15 @@ namespace {
 
 constexpr unsigned kPrivateMode = 0600;
 
-totem::Result<std::string, std::string> pack(const std::filesystem::path& directory,
-                                             const std::map<std::string, std::string>& files) {
+totem::Result<std::string> pack(const std::filesystem::path& directory,
+                                const std::map<std::string, std::string>& files) {
     const std::string archive = directory / "archive";
     std::vector<std::string> tar{"tar",          "-czf", archive, "-C", directory / "files",
                                  "--no-unquote", "--"};
     for (const auto& [name, text] : files) {
         const auto bytes = std::as_bytes(std::span(text));
         if (const auto error = create_file(directory / "files" / name, kPrivateMode, bytes)) {
-            return totem::Unexpected{*error};
+            return std::unexpected{*error};
         }
         tar.push_back(name);
     }

@@ -58,15 +58,15 @@ std::optional<SleepState> state_with_sleepers(Context& context) {
 
 }  // namespace
 
-totem::Result<SleepState, std::string> SleepState::read(Context& context) {
+totem::Result<SleepState> SleepState::read(Context& context) {
     auto file = ConfigChange::begin(context);
-    auto seen = file ? observe(context, file->config()) : totem::Unexpected{file.error()};
+    auto seen = file ? observe(context, file->config()) : std::unexpected{file.error()};
     if (!seen) {
-        return totem::Unexpected{seen.error()};
+        return std::unexpected{seen.error()};
     }
     SleepState state{*file, layout_of(context, file->text()), {}, {}, std::move(*seen)};
     if (!state.layout.nodes.contains(state.seen.self)) {
-        return totem::Unexpected{file->file_name() + " has no nodelist with this node in it"};
+        return std::unexpected{file->file_name() + " has no nodelist with this node in it"};
     }
     for (const auto& node : nodes_of(context, file->text())) {
         state.positions[node.id] = node.pos;
@@ -84,14 +84,14 @@ std::string SleepState::votes_text(const change::Layout& votes) const {
     return text;
 }
 
-totem::Result<SleepChange::Step, std::string> SleepChange::await_step() {
+totem::Result<SleepChange::Step> SleepChange::await_step() {
     using Clock = std::chrono::steady_clock;
     std::map<change::Obstacle::Kind, Clock::duration> waited;
     for (;;) {
         const auto began = Clock::now();
         auto state = SleepState::read(context_);
         if (!state) {
-            return totem::Unexpected{state.error()};
+            return std::unexpected{state.error()};
         }
         const change::SleepRequest request = request_(*state);
         const change::Action action = next_sleep_action(
@@ -104,7 +104,7 @@ totem::Result<SleepChange::Step, std::string> SleepChange::await_step() {
         }
         if (const auto* refuse = std::get_if<change::Refuse>(&action);
             refuse != nullptr || wait != nullptr) {
-            return totem::Unexpected{obstacle_text(
+            return std::unexpected{obstacle_text(
                 context_, wait != nullptr ? wait->why : refuse->why, {}, state->names)};
         }
         const auto* write = std::get_if<change::Write>(&action);

@@ -24,7 +24,7 @@ struct SleepState {
     std::map<totem::NodeId, std::uint32_t> positions;  // in the node list
     reconfig::change::Observation seen;
 
-    [[nodiscard]] static totem::Result<SleepState, std::string> read(Context& context);
+    [[nodiscard]] static totem::Result<SleepState> read(Context& context);
     // Such as "pve1 1, pve2 1, pve3 3".
     [[nodiscard]] std::string votes_text(const reconfig::change::Layout& votes) const;
 };
@@ -44,7 +44,7 @@ class SleepChange {
         std::optional<reconfig::change::Layout> write;  // absent: nothing is left to do
     };
     // Waits until the next file may be written. It changes nothing.
-    [[nodiscard]] totem::Result<Step, std::string> await_step();
+    [[nodiscard]] totem::Result<Step> await_step();
     // Called before the first write, when no other command can change the file any more.
     using Review = std::function<Error(const SleepState&)>;
     // Does all steps, and prints a line for each.

@@ -8,24 +8,24 @@
 
 namespace pvecm {
 
-totem::Result<ChildOutput, std::string> run_for_output(const std::vector<std::string>& words,
-                                                       std::chrono::seconds timeout) {
+totem::Result<ChildOutput> run_for_output(const std::vector<std::string>& words,
+                                          std::chrono::seconds timeout) {
     const totem::net::FileDescriptor nothing(::open("/dev/null", O_RDONLY | O_CLOEXEC));
     const totem::net::FileDescriptor output(::memfd_create("output", MFD_CLOEXEC));
     auto child = totem::process::ChildProcess::start(
         words, {.in = nothing.get(), .out = output.get(), .err = output.get()});
     if (!child) {
-        return totem::Unexpected{child.error()};
+        return std::unexpected{child.error()};
     }
     const auto status = child->wait(timeout);
     return ChildOutput{status, totem::process::content_of(output.get())};
 }
 
-totem::Result<std::string, std::string> run_to_end(const std::vector<std::string>& words,
-                                                   std::chrono::seconds timeout) {
+totem::Result<std::string> run_to_end(const std::vector<std::string>& words,
+                                      std::chrono::seconds timeout) {
     auto ended = run_for_output(words, timeout);
     if (!ended) {
-        return totem::Unexpected{ended.error()};
+        return std::unexpected{ended.error()};
     }
     auto& [status, text] = *ended;
     if (status == 0) {
@@ -36,9 +36,9 @@ totem::Result<std::string, std::string> run_to_end(const std::vector<std::string
         command += (command.empty() ? "" : " ") + word;
     }
     text.erase(text.find_last_not_of('\n') + 1);
-    return totem::Unexpected{"command '" + command + "' failed: " +
-                             (status ? "exit code " + std::to_string(*status) : "got timeout") +
-                             (text.empty() ? "" : "\n") + text};
+    return std::unexpected{"command '" + command + "' failed: " +
+                           (status ? "exit code " + std::to_string(*status) : "got timeout") +
+                           (text.empty() ? "" : "\n") + text};
 }
 
 }  // namespace pvecm

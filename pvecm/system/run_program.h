@@ -15,12 +15,12 @@ struct ChildOutput {
     std::string output;         // stdout and stderr
 };
 // Runs a program without input. The error says why it could not be started.
-[[nodiscard]] totem::Result<ChildOutput, std::string> run_for_output(
-    const std::vector<std::string>& words, std::chrono::seconds timeout);
+[[nodiscard]] totem::Result<ChildOutput> run_for_output(const std::vector<std::string>& words,
+                                                        std::chrono::seconds timeout);
 
 // Runs a program without input. Returns what it wrote to stdout and stderr; the error includes
 // that.
-[[nodiscard]] totem::Result<std::string, std::string> run_to_end(
-    const std::vector<std::string>& words, std::chrono::seconds timeout);
+[[nodiscard]] totem::Result<std::string> run_to_end(const std::vector<std::string>& words,
+                                                    std::chrono::seconds timeout);
 
 }  // namespace pvecm

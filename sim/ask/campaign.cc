@@ -39,7 +39,7 @@ Json commands_json(const CommandCounts& counts) {
 ReplyOrError ask_campaign(const Request& request) {
     if (!request.scenario.empty()) {
         if (const auto scenario = load_scenario(request.scenario); !scenario) {
-            return totem::Unexpected{scenario.error()};
+            return std::unexpected{scenario.error()};
         }
     }
     std::uint64_t seeds = 0;

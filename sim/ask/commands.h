@@ -26,7 +26,7 @@ struct Reply {
     report::Answer answer;
     std::string json;
 };
-using ReplyOrError = totem::Result<Reply, std::string>;
+using ReplyOrError = totem::Result<Reply>;
 
 // The most runs that one command makes.
 inline constexpr std::size_t kRunsMax = 2000;

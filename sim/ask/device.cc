@@ -29,39 +29,39 @@ std::string plain_config(const Cluster& cluster) {
     return text + "}\n";
 }
 
-totem::Result<config::ClusterConfig, std::string> checked_config(const std::string& text) {
+totem::Result<config::ClusterConfig> checked_config(const std::string& text) {
     const config::LoadResult loaded = config::parse(text, kFileName);
     if (!loaded.config) {
-        return totem::Unexpected{loaded.problems.front().text};
+        return std::unexpected{loaded.problems.front().text};
     }
     config::Report report(kFileName);
     config::check_quorum(*loaded.config, true, report);
     if (!report.ok()) {
-        return totem::Unexpected{report.problems().front().text};
+        return std::unexpected{report.problems().front().text};
     }
     return *loaded.config;
 }
 
-totem::Result<config::ClusterConfig, std::string> config_with_device(const std::string& text) {
+totem::Result<config::ClusterConfig> config_with_device(const std::string& text) {
     auto before = checked_config(text);
     if (!before) {
         return before;
     }
     if (!before->quorum.device.model.empty()) {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "the file has a quorum device already, which is simulated without this option"};
     }
     if (reconfig::edit::device_stays_paused(*before)) {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "the file has a quorum device already, which stays paused while the number of nodes "
             "is odd"};
     }
     config::ConfigEditor editor{text};
     reconfig::edit::set_device(editor, *before, "qnetd");
     const auto edited = editor.text();
-    auto after = edited ? checked_config(*edited) : totem::Unexpected{edited.error()};
+    auto after = edited ? checked_config(*edited) : std::unexpected{edited.error()};
     if (!after) {
-        return totem::Unexpected{"pvecm qdevice setup would be refused: " + after.error()};
+        return std::unexpected{"pvecm qdevice setup would be refused: " + after.error()};
     }
     return after;
 }

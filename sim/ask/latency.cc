@@ -128,11 +128,11 @@ LatencyQuestion with_defaults(LatencyQuestion question, const Setup& setup) {
     return question;
 }
 
-totem::Result<Sweep, std::string> plan_sweep(const Setup& setup, LatencyQuestion question) {
+totem::Result<Sweep> plan_sweep(const Setup& setup, LatencyQuestion question) {
     Sweep sweep{.question = with_defaults(std::move(question), setup)};
     const double cells = combinations(sweep.question);
     if (2 * cells > kRunsMax) {
-        return totem::Unexpected{
+        return std::unexpected{
             "a sweep has at most " + std::to_string(kRunsMax / 2) +
             " combinations of size, latency, loss, jitter and token; shorten a list"};
     }
@@ -140,7 +140,7 @@ totem::Result<Sweep, std::string> plan_sweep(const Setup& setup, LatencyQuestion
         const Setup one = numbered_setup(setup, sweep.question, number);
         const auto base = make_experiment(one);
         if (!base) {
-            return totem::Unexpected{base.error()};
+            return std::unexpected{base.error()};
         }
         Cell& cell = sweep.cells.emplace_back(Cell{.nodes = base->cluster.nodes.size(),
                                                    .loss_ppm = one.link.loss_ppm.value_or(0),
@@ -442,7 +442,7 @@ Json sweep_json(const Sweep& sweep) {
 ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned jobs) {
     auto sweep = plan_sweep(setup, std::move(question));
     if (!sweep) {
-        return totem::Unexpected{sweep.error()};
+        return std::unexpected{sweep.error()};
     }
     std::optional<std::string> violation;
     const auto take = [&](std::size_t index, const Observation& seen) {
@@ -460,7 +460,7 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
         }
     };
     if (auto error = run_all(sweep->runs, jobs, take)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     report::Answer answer;
     answer.title = "What latency and loss cost";

@@ -323,7 +323,7 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
         watchdogs.emplace_back(experiments[index], seen, "the cut");
     };
     if (auto error = run_all(experiments, jobs, take)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     answer.title = capitalised(describe(first.timeline.front(), first.cluster));
     answer.setup = setup_sentences(first);
@@ -350,17 +350,17 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
 ReplyOrError ask_partition(const Setup& setup, const PartitionQuestion& question, unsigned jobs) {
     auto experiment = make_experiment(setup);
     if (!experiment) {
-        return totem::Unexpected{experiment.error()};
+        return std::unexpected{experiment.error()};
     }
     Split split{.sides = sites_of(experiment->cluster)};
     if (!question.split.empty()) {
         auto named = parse_split(experiment->cluster, question.split);
         if (!named) {
-            return totem::Unexpected{"--split " + question.split + ": " + named.error()};
+            return std::unexpected{"--split " + question.split + ": " + named.error()};
         }
         split = std::move(*named);
     } else if (split.sides.empty()) {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "say where the network splits, with --split 1,2/3,4,5 or --sites, or try --all"};
     }
     const Duration settles = settling_time(*experiment);

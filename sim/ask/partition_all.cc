@@ -186,12 +186,12 @@ std::vector<Experiment> one_run_each(Experiment base,
 ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
     const auto base = make_experiment(setup);
     if (!base) {
-        return totem::Unexpected{base.error()};
+        return std::unexpected{base.error()};
     }
     const Cluster& cluster = base->cluster;
     const auto splits = all_splits(cluster, kRunsMax);
     if (!splits) {
-        return totem::Unexpected{
+        return std::unexpected{
             "these nodes differ so much in sites and votes that --all needs over " +
             std::to_string(kRunsMax) + " runs; ask with --split"};
     }
@@ -220,7 +220,7 @@ ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
         }
     };
     if (auto error = run_all(experiments, jobs, take)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     answer.sections = case_sections(cluster, cases);
     judge_cases(cases, answer);

@@ -370,7 +370,7 @@ std::optional<std::string> try_candidates(Plan& plan, report::Answer& answer, un
 ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned jobs) {
     const auto base = make_experiment(setup);
     if (!base) {
-        return totem::Unexpected{base.error()};
+        return std::unexpected{base.error()};
     }
     Plan plan{question, rotation_of(*base)};
     plan.present.experiment = plan.recommended.experiment = *base;
@@ -380,7 +380,7 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
         setup.fast_exclusion.value_or(true);
     report::Answer answer;
     if (auto error = try_candidates(plan, answer, jobs)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     answer.title = "Timeouts for " + counted(base->cluster.nodes.size(), "node");
     answer.setup = setup_sentences(*base);

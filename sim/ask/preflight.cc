@@ -42,7 +42,7 @@ struct Measurement {
     std::vector<MeasuredNetwork> networks;
 };
 
-totem::Result<std::string, std::string> read_all(const std::string& path) {
+totem::Result<std::string> read_all(const std::string& path) {
     std::ifstream file;
     if (path != "-") {
         file.open(path, std::ios::binary);
@@ -54,10 +54,10 @@ totem::Result<std::string, std::string> read_all(const std::string& path) {
         text.append(block.data(), static_cast<std::size_t>(in.gcount()));
     }
     if (text.size() > kPreflightBytesMax) {
-        return totem::Unexpected<std::string>{"is larger than 16 MiB"};
+        return std::unexpected<std::string>{"is larger than 16 MiB"};
     }
     if (!in.eof()) {
-        return totem::Unexpected{std::generic_category().message(errno)};
+        return std::unexpected{std::generic_category().message(errno)};
     }
     return text;
 }
@@ -128,14 +128,14 @@ MeasuredNetwork read_network(FieldReader& reader, const nlohmann::json& json,
     return network;
 }
 
-totem::Result<Measurement, std::string> parse_measurement(const std::string& text) {
+totem::Result<Measurement> parse_measurement(const std::string& text) {
     nlohmann::json json;
     try {
         json = nlohmann::json::parse(text);
     } catch (const nlohmann::json::exception& error) {
         const std::string what = error.what();
-        return totem::Unexpected{"is not the output of pvecm preflight --json:" +
-                                 what.substr(what.find(']') + 1, 200)};
+        return std::unexpected{"is not the output of pvecm preflight --json:" +
+                               what.substr(what.find(']') + 1, 200)};
     }
     FieldReader reader;
     Measurement measurement;
@@ -151,7 +151,7 @@ totem::Result<Measurement, std::string> parse_measurement(const std::string& tex
         measurement.networks.push_back(read_network(reader, each, place, measurement.machines));
     }
     if (reader.error) {
-        return totem::Unexpected{*reader.error};
+        return std::unexpected{*reader.error};
     }
     return measurement;
 }

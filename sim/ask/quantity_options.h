@@ -14,12 +14,12 @@
 namespace sim::ask {
 
 template <typename T>
-using Parsed = totem::Result<T, std::string>;
+using Parsed = totem::Result<T>;
 
 inline Parsed<Duration> parse_positive_time(std::string_view text) {
     auto time = parse_duration(text);
     if (time && *time <= Duration{}) {
-        return totem::Unexpected<std::string>{"must be more than 0"};
+        return std::unexpected<std::string>{"must be more than 0"};
     }
     return time;
 }
@@ -31,7 +31,7 @@ inline Parsed<Duration> parse_round_trip(std::string_view text) {
 
 inline Parsed<bool> parse_yes_or_no(std::string_view text) {
     if (text != "yes" && text != "no") {
-        return totem::Unexpected<std::string>{"must be yes or no"};
+        return std::unexpected<std::string>{"must be yes or no"};
     }
     return text == "yes";
 }
@@ -39,7 +39,7 @@ inline Parsed<bool> parse_yes_or_no(std::string_view text) {
 inline Parsed<std::uint32_t> parse_loss(std::string_view text) {
     auto loss = parse_percent(text);
     if (loss && *loss >= kAllLost) {
-        return totem::Unexpected<std::string>{"must be below 100%"};
+        return std::unexpected<std::string>{"must be below 100%"};
     }
     return loss;
 }

@@ -337,11 +337,10 @@ class Runs {
 ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
     auto first = load_experiment(question.path);
     if (!first) {
-        return totem::Unexpected{first.error()};
+        return std::unexpected{first.error()};
     }
     if (question.seeds > kRunsMax) {
-        return totem::Unexpected{"--seeds: at most " + std::to_string(kRunsMax) +
-                                 " for such a file"};
+        return std::unexpected{"--seeds: at most " + std::to_string(kRunsMax) + " for such a file"};
     }
     first->seed = question.seed.value_or(first->seed);
     first->title = first->title.empty() ? question.path : first->title;
@@ -351,7 +350,7 @@ ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
         first->cluster.files_follow_quorum = question.files_follow_quorum;
     }
     if (const auto error = experiment_error(*first)) {
-        return totem::Unexpected{question.path + ": " + *error};
+        return std::unexpected{question.path + ": " + *error};
     }
     std::vector<Experiment> experiments(question.seeds, *first);
     for (std::size_t i = 0; i < experiments.size(); ++i) {
@@ -376,7 +375,7 @@ ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
                  run_experiment(experiments[i], {.progress = progress.follow_run(), .log = log}));
         }
     } else if (auto error = run_all(experiments, jobs, take, progress)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     return runs.reply();
 }

@@ -32,15 +32,15 @@ std::vector<std::string> pieces(const std::string& text, char separator) {
     return found;
 }
 
-totem::Result<NodeList, std::string> parse_group(const Cluster& cluster, const std::string& group) {
+totem::Result<NodeList> parse_group(const Cluster& cluster, const std::string& group) {
     NodeList list;
     for (const std::string& word : pieces(group, ',')) {
         if (word.empty()) {
-            return totem::Unexpected<std::string>{"a node is missing; write it like 1,2/3,4,5"};
+            return std::unexpected<std::string>{"a node is missing; write it like 1,2/3,4,5"};
         }
         const auto nodes = find_nodes(cluster, word);
         if (!nodes) {
-            return totem::Unexpected{nodes.error()};
+            return std::unexpected{nodes.error()};
         }
         list.insert(list.end(), nodes->begin(), nodes->end());
     }
@@ -49,21 +49,21 @@ totem::Result<NodeList, std::string> parse_group(const Cluster& cluster, const s
 }
 
 // Each group is a list such as "1,pve2,4-6". No node may be in two of them.
-totem::Result<std::vector<NodeList>, std::string> parse_groups(
-    const Cluster& cluster, const std::vector<std::string>& groups) {
+totem::Result<std::vector<NodeList>> parse_groups(const Cluster& cluster,
+                                                  const std::vector<std::string>& groups) {
     std::vector<NodeList> lists;
     NodeList named;
     for (const std::string& group : groups) {
         const auto list = parse_group(cluster, group);
         if (!list) {
-            return totem::Unexpected{list.error()};
+            return std::unexpected{list.error()};
         }
         lists.push_back(*list);
         named.insert(named.end(), list->begin(), list->end());
     }
     std::ranges::sort(named);
     if (const auto twice = std::ranges::adjacent_find(named); twice != named.end()) {
-        return totem::Unexpected{cluster.nodes[*twice].name + " is named twice"};
+        return std::unexpected{cluster.nodes[*twice].name + " is named twice"};
     }
     return lists;
 }
@@ -121,13 +121,13 @@ std::optional<std::string> assign_sites(Cluster& cluster, const std::string& tex
     return names.size() < 2 ? std::optional<std::string>("name at least two sites") : std::nullopt;
 }
 
-totem::Result<Experiment, std::string> cluster_and_measured_links(const Setup& setup,
-                                                                  const std::string& config_text) {
+totem::Result<Experiment> cluster_and_measured_links(const Setup& setup,
+                                                     const std::string& config_text) {
     Experiment experiment;
     if (!setup.config.empty()) {
         auto cluster = parse_cluster(config_text, setup.config);
         if (!cluster) {
-            return totem::Unexpected{cluster.error()};
+            return std::unexpected{cluster.error()};
         }
         experiment.cluster = std::move(*cluster);
     } else if (setup.nodes) {
@@ -136,14 +136,14 @@ totem::Result<Experiment, std::string> cluster_and_measured_links(const Setup& s
             experiment.cluster.networks.push_back(link);
         }
     } else if (setup.preflight.empty()) {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "name the cluster, with --config /etc/corosync/corosync.conf or --nodes 5"};
     }
     if (setup.preflight.empty()) {
         return experiment;
     }
     if (auto error = use_preflight(setup.preflight, setup.config.empty(), experiment)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     return experiment;
 }
@@ -183,12 +183,12 @@ bool covers(const NodeList& nodes, std::uint32_t node) {
 
 }  // namespace
 
-totem::Result<Experiment, std::string> make_experiment(const Setup& setup) {
+totem::Result<Experiment> make_experiment(const Setup& setup) {
     std::string config_text;
     if (!setup.config.empty()) {
         auto text = read_text_file(setup.config);
         if (!text) {
-            return totem::Unexpected{text.error()};
+            return std::unexpected{text.error()};
         }
         config_text = std::move(*text);
     }
@@ -198,15 +198,15 @@ totem::Result<Experiment, std::string> make_experiment(const Setup& setup) {
     }
     Cluster& cluster = experiment->cluster;
     if (cluster.nodes.size() < 2) {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "the cluster has only one node, so it has no links and no failover"};
     }
     if (const auto error =
             setup.sites.empty() ? std::nullopt : assign_sites(cluster, setup.sites)) {
-        return totem::Unexpected{"--sites " + setup.sites + ": " + *error};
+        return std::unexpected{"--sites " + setup.sites + ": " + *error};
     }
     if (const auto error = setup.device ? set_up_device(cluster, config_text) : std::nullopt) {
-        return totem::Unexpected{"--device: " + *error};
+        return std::unexpected{"--device: " + *error};
     }
     override_timer(cluster.totem.timers.token, setup.token);
     override_timer(cluster.totem.timers.token_coefficient, setup.token_coefficient);
@@ -228,13 +228,12 @@ totem::Result<Experiment, std::string> make_experiment(const Setup& setup) {
     experiment->watchdog = setup.watchdog;
     experiment->compare = setup.compare;
     if (auto error = experiment_error(*experiment)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     return experiment;
 }
 
-totem::Result<std::vector<NodeList>, std::string> parse_sides(const Cluster& cluster,
-                                                              const std::string& text) {
+totem::Result<std::vector<NodeList>> parse_sides(const Cluster& cluster, const std::string& text) {
     auto sides = parse_groups(cluster, pieces(text, '/'));
     if (!sides) {
         return sides;
@@ -247,13 +246,13 @@ totem::Result<std::vector<NodeList>, std::string> parse_sides(const Cluster& clu
         sides->push_back(std::move(rest));
     }
     if (sides->size() < 2) {
-        return totem::Unexpected<std::string>{
+        return std::unexpected<std::string>{
             "all nodes are on one side; put a / between the sides, as in 1,2/3,4,5"};
     }
     return sides;
 }
 
-totem::Result<Split, std::string> parse_split(const Cluster& cluster, const std::string& text) {
+totem::Result<Split> parse_split(const Cluster& cluster, const std::string& text) {
     const bool names_nodes = find_nodes(cluster, kDeviceWord).has_value();
     std::string rest;                       // the text without the word
     std::vector<std::size_t> device_sides;  // positions in `rest`; `text.size()`: a side of its own
@@ -267,14 +266,14 @@ totem::Result<Split, std::string> parse_split(const Cluster& cluster, const std:
         }
     }
     if (!device_sides.empty() && cluster.quorum.device.model.empty()) {
-        return totem::Unexpected<std::string>{"the cluster has no quorum device; add --device"};
+        return std::unexpected<std::string>{"the cluster has no quorum device; add --device"};
     }
     if (device_sides.size() > 1) {
-        return totem::Unexpected<std::string>{"the device is named twice"};
+        return std::unexpected<std::string>{"the device is named twice"};
     }
     auto sides = parse_sides(cluster, rest);
     if (!sides) {
-        return totem::Unexpected{sides.error()};
+        return std::unexpected{sides.error()};
     }
     Split split{.sides = std::move(*sides)};
     for (const std::size_t at : device_sides) {

@@ -35,11 +35,11 @@ struct Setup {
 };
 
 // An experiment without a timeline, on at least two nodes.
-[[nodiscard]] totem::Result<Experiment, std::string> make_experiment(const Setup& setup);
+[[nodiscard]] totem::Result<Experiment> make_experiment(const Setup& setup);
 
 // The sides of "1,2/3,4,5". Nodes that it does not name are one more side.
-[[nodiscard]] totem::Result<std::vector<NodeList>, std::string> parse_sides(
-    const Cluster& cluster, const std::string& text);
+[[nodiscard]] totem::Result<std::vector<NodeList>> parse_sides(const Cluster& cluster,
+                                                               const std::string& text);
 
 struct Split {
     std::vector<NodeList> sides{};
@@ -47,8 +47,7 @@ struct Split {
 };
 // The same, where the word "device" may put the quorum device on a side, as in "1,device/2".
 // Otherwise every side reaches it.
-[[nodiscard]] totem::Result<Split, std::string> parse_split(const Cluster& cluster,
-                                                            const std::string& text);
+[[nodiscard]] totem::Result<Split> parse_split(const Cluster& cluster, const std::string& text);
 
 // The nodes of each site, in the order of their first nodes; empty if there are no sites.
 [[nodiscard]] std::vector<NodeList> sites_of(const Cluster& cluster);

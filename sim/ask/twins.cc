@@ -187,7 +187,7 @@ Reply StoryResults::reply(std::uint64_t first_seed) {
 ReplyOrError ask_twins(const TwinsQuestion& question, unsigned jobs) {
     std::error_code ignored;
     if (!question.out.empty() && !std::filesystem::is_directory(question.out, ignored)) {
-        return totem::Unexpected{"--out " + question.out + ": there is no such directory"};
+        return std::unexpected{"--out " + question.out + ": there is no such directory"};
     }
     std::vector<Experiment> stories;
     for (std::uint64_t index = 0; index < question.seeds; ++index) {
@@ -205,7 +205,7 @@ ReplyOrError ask_twins(const TwinsQuestion& question, unsigned jobs) {
         error = results.save(question.out);
     }
     if (error) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     return results.reply(question.seed);
 }

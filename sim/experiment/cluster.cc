@@ -184,27 +184,26 @@ std::optional<std::string> read_device_net(const config::ClusterConfig& file, De
     return std::nullopt;
 }
 
-totem::Result<Cluster, std::string> load_cluster(const std::string& path) {
+totem::Result<Cluster> load_cluster(const std::string& path) {
     const auto text = read_text_file(path);
-    return text ? parse_cluster(*text, path) : totem::Unexpected{text.error()};
+    return text ? parse_cluster(*text, path) : std::unexpected{text.error()};
 }
 
-totem::Result<Cluster, std::string> parse_cluster(const std::string& text,
-                                                  const std::string& path) {
+totem::Result<Cluster> parse_cluster(const std::string& text, const std::string& path) {
     const config::LoadResult loaded = config::parse(text, path);
     if (!loaded.config) {
-        return totem::Unexpected{config::to_string(loaded.problems.front())};
+        return std::unexpected{config::to_string(loaded.problems.front())};
     }
     const config::ClusterConfig& file = *loaded.config;
     if (file.nodes.empty() || file.nodes.size() > kExperimentNodesMax) {
-        return totem::Unexpected{path + ": the nodelist has " + std::to_string(file.nodes.size()) +
-                                 " nodes; the simulator needs 1 to " +
-                                 std::to_string(kExperimentNodesMax)};
+        return std::unexpected{path + ": the nodelist has " + std::to_string(file.nodes.size()) +
+                               " nodes; the simulator needs 1 to " +
+                               std::to_string(kExperimentNodesMax)};
     }
     config::Report report(path);
     config::check_quorum(file, true, report);
     if (!report.ok()) {
-        return totem::Unexpected{config::to_string(report.problems().front())};
+        return std::unexpected{config::to_string(report.problems().front())};
     }
     Cluster cluster{
         .totem = file.totem, .quorum = file.quorum, .old_member_list = file.nodes_are_members};
@@ -219,17 +218,17 @@ totem::Result<Cluster, std::string> parse_cluster(const std::string& text,
         cluster.files_disk_wait = std::chrono::milliseconds{key->number};
     }
     if (auto error = read_device_net(file, cluster.device)) {
-        return totem::Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     std::ranges::copy(omissions(loaded), std::back_inserter(cluster.notes));
     const auto twice = std::ranges::adjacent_find(cluster.nodes, {}, &ClusterNode::id);
     if (twice != cluster.nodes.end()) {
-        return totem::Unexpected{path + ": two nodes have the id " + std::to_string(twice->id)};
+        return std::unexpected{path + ": two nodes have the id " + std::to_string(twice->id)};
     }
     return cluster;
 }
 
-totem::Result<NodeList, std::string> find_nodes(const Cluster& cluster, const std::string& word) {
+totem::Result<NodeList> find_nodes(const Cluster& cluster, const std::string& word) {
     for (const NodeList& nodes :
          {nodes_where(cluster, [&word](const ClusterNode& node) { return node.name == word; }),
           nodes_where(cluster, [&word](const ClusterNode& node) { return node.site == word; }),
@@ -238,7 +237,7 @@ totem::Result<NodeList, std::string> find_nodes(const Cluster& cluster, const st
             return nodes;
         }
     }
-    return totem::Unexpected{"there is no node or site \"" + word + "\"; " + known_names(cluster)};
+    return std::unexpected{"there is no node or site \"" + word + "\"; " + known_names(cluster)};
 }
 
 }  // namespace sim

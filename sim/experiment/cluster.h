@@ -67,14 +67,13 @@ struct Cluster {
 // node1 to nodeN with one vote each, one network and corosync 3's default timers.
 [[nodiscard]] Cluster default_cluster(std::uint32_t nodes);
 // Reads a corosync.conf. It resolves no name and need not list this host.
-[[nodiscard]] totem::Result<Cluster, std::string> load_cluster(const std::string& path);
-[[nodiscard]] totem::Result<Cluster, std::string> parse_cluster(const std::string& text,
-                                                                const std::string& path);
+[[nodiscard]] totem::Result<Cluster> load_cluster(const std::string& path);
+[[nodiscard]] totem::Result<Cluster> parse_cluster(const std::string& text,
+                                                   const std::string& path);
 // The error is for a value with which corosync-qdevice would not start.
 [[nodiscard]] std::optional<std::string> read_device_net(const totem::config::ClusterConfig& file,
                                                          DeviceNet& device);
 // The nodes that `word` means: a site, a node's name, a node id, a range of ids ("3-5") or "all".
-[[nodiscard]] totem::Result<NodeList, std::string> find_nodes(const Cluster& cluster,
-                                                              const std::string& word);
+[[nodiscard]] totem::Result<NodeList> find_nodes(const Cluster& cluster, const std::string& word);
 
 }  // namespace sim

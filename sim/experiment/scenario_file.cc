@@ -132,7 +132,7 @@ bool is_scenario_file(const std::string& path) {
            (root.has("nodes") && root.find("nodes")->type == TomlValue::Type::kArray);
 }
 
-totem::Result<Experiment, std::string> load_experiment(const std::string& path) {
+totem::Result<Experiment> load_experiment(const std::string& path) {
     TomlFile file(path);
     const TomlTable root = file.root();
     refuse_misplaced(root);
@@ -144,7 +144,7 @@ totem::Result<Experiment, std::string> load_experiment(const std::string& path) 
     for (const std::string_view key : {"link", "fault", "expect"}) {
         if (root.tables(key).size() > kTablesMax) {
             root.fail(key, "a scenario may have at most " + std::to_string(kTablesMax));
-            return totem::Unexpected{*file.error()};
+            return std::unexpected{*file.error()};
         }
     }
     for (const TomlTable& table : root.tables("link")) {
@@ -158,7 +158,7 @@ totem::Result<Experiment, std::string> load_experiment(const std::string& path) 
     }
     check_limits(root, experiment);
     if (file.error()) {
-        return totem::Unexpected{*file.error()};
+        return std::unexpected{*file.error()};
     }
     return experiment;
 }

@@ -95,7 +95,7 @@ std::optional<StoreDisk::Answer> StoreHost::settle(Instant now) {
         const auto* const failed = std::get_if<cfs::StoreFailed>(&*ended);
         tell(now, {.kind = StoreStep::Kind::kCommitEnded, .ok = failed == nullptr});
         if (failed != nullptr) {
-            backlog_->committed(now, totem::Unexpected{failed->error});
+            backlog_->committed(now, std::unexpected{failed->error});
         } else {
             check_adoption(*recorder_, disk_.log(), {now, node_, 0});
             backlog_->committed(now, cfs::Store::Committed{std::get<cfs::Stored>(*ended).backup});

@@ -15,7 +15,7 @@ namespace sim {
 [[nodiscard]] SeedResult play(const Scenario& scenario, bool log, bool trace,
                               const std::function<void(double)>& progress = {});
 
-using ScenarioOfSeed = std::function<totem::Result<Scenario, std::string>(std::uint64_t)>;
+using ScenarioOfSeed = std::function<totem::Result<Scenario>(std::uint64_t)>;
 // False: no further seed is wanted.
 using TakeSeed = std::function<bool(std::uint64_t, const Scenario&, const SeedResult&)>;
 

@@ -26,7 +26,6 @@ namespace {
 using fault::nodes_array;
 using std::chrono::seconds;
 using totem::Result;
-using totem::Unexpected;
 
 // So that no sum of votes wraps.
 constexpr std::uint32_t kQuorumValueMax = 1'000'000;
@@ -280,8 +279,7 @@ OneWayCuts read_lasting_cuts(const TomlTable& file, const Options& options) {
 
 }  // namespace
 
-Result<Scenario, std::string> load_scenario(const std::string& path,
-                                            std::optional<std::uint64_t> seed) {
+Result<Scenario> load_scenario(const std::string& path, std::optional<std::uint64_t> seed) {
     using Limits = std::numeric_limits<std::int64_t>;
     TomlFile file(path);
     const TomlTable table = file.root();
@@ -328,7 +326,7 @@ Result<Scenario, std::string> load_scenario(const std::string& path,
         scenario.schedule.push_back(read_fault(fault, nodes, scenario.options));
     }
     if (file.error()) {
-        return Unexpected{*file.error()};
+        return std::unexpected{*file.error()};
     }
     return scenario;
 }

@@ -74,25 +74,25 @@ std::optional<std::string> command_shortfall(const CommandCounts& commands, cons
 
 }  // namespace
 
-totem::Result<Floors, std::string> parse_floors(std::string_view text) {
+totem::Result<Floors> parse_floors(std::string_view text) {
     Floors floors;
     std::istringstream list(std::string(text) + ',');
     for (std::string item; std::getline(list, item, ',');) {
         const std::size_t sign = item.find('=');
         const std::string property = item.substr(0, sign);
         if (floors.contains(property)) {
-            return totem::Unexpected<std::string>{property + " may have only one floor"};
+            return std::unexpected<std::string>{property + " may have only one floor"};
         }
         const char* const end = item.data() + item.size();
         const auto read = std::from_chars(sign == std::string::npos ? end : item.data() + sign + 1,
                                           end, floors[property]);
         if (read.ec != std::errc{} || read.ptr != end || floors[property] > 100) {
-            return totem::Unexpected<std::string>{
+            return std::unexpected<std::string>{
                 "must be properties or commands with a percentage from 0 to 100, as in "
                 "Q17=60,S3=85"};
         }
         if (!property_words(property) && !is_command_name(property)) {
-            return totem::Unexpected<std::string>{unknown_floor_text(property)};
+            return std::unexpected<std::string>{unknown_floor_text(property)};
         }
     }
     return floors;

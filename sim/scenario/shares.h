@@ -18,7 +18,7 @@ namespace sim {
 using Floors = std::map<std::string, std::uint32_t>;
 
 // Reads "Q17=60,add-node=25".
-[[nodiscard]] totem::Result<Floors, std::string> parse_floors(std::string_view text);
+[[nodiscard]] totem::Result<Floors> parse_floors(std::string_view text);
 
 void add_tally(Tally& sum, const Tally& more);
 // One for each property.

@@ -92,16 +92,16 @@ std::uint32_t overlong_key_line(const std::string& text) {
 
 }  // namespace
 
-totem::Result<std::string, std::string> read_text_file(const std::string& path) {
+totem::Result<std::string> read_text_file(const std::string& path) {
     std::ifstream file(path, std::ios::binary);
     std::string text(kTextFileMax + 1, '\0');
     file.read(text.data(), static_cast<std::streamsize>(text.size()));
     if (!file.is_open() || file.bad()) {
-        return totem::Unexpected{path + ": " + std::generic_category().message(errno)};
+        return std::unexpected{path + ": " + std::generic_category().message(errno)};
     }
     text.resize(static_cast<std::size_t>(file.gcount()));
     if (text.size() > kTextFileMax) {
-        return totem::Unexpected{path + ": the file is larger than 1 MiB"};
+        return std::unexpected{path + ": the file is larger than 1 MiB"};
     }
     return totem::config::normalize_text(text);
 }

@@ -16,7 +16,7 @@
 namespace sim {
 
 // The content of a small text file, as UTF-8 with LF line ends. The error begins with the path.
-[[nodiscard]] totem::Result<std::string, std::string> read_text_file(const std::string& path);
+[[nodiscard]] totem::Result<std::string> read_text_file(const std::string& path);
 
 struct TomlValue {
     enum class Type : std::uint8_t { kBoolean, kInteger, kString, kArray, kTable, kOther };
@@ -78,8 +78,8 @@ class TomlTable {
                                                     std::string_view words) const;
     // A value with a unit, read by a parser of units.h.
     template <typename T>
-    [[nodiscard]] std::optional<T> quantity(
-        std::string_view key, totem::Result<T, std::string> (*parse)(std::string_view)) const {
+    [[nodiscard]] std::optional<T> quantity(std::string_view key,
+                                            totem::Result<T> (*parse)(std::string_view)) const {
         const TomlValue* const value = find(key);
         if (value == nullptr) {
             return std::nullopt;

@@ -26,7 +26,7 @@ struct Quantity {
     std::string_view most_text;
 };
 
-totem::Result<double, std::string> parse_quantity(std::string_view text, const Quantity& quantity) {
+totem::Result<double> parse_quantity(std::string_view text, const Quantity& quantity) {
     text = totem::config::trim(text);
     double number = 0;
     const char* const end = text.data() + text.size();
@@ -35,21 +35,21 @@ totem::Result<double, std::string> parse_quantity(std::string_view text, const Q
     const auto* const unit = std::ranges::find(quantity.units, name, &Unit::name);
     const bool zero = number == 0 && name.empty();
     if (error != std::errc() || !std::isfinite(number) || (unit == quantity.units.end() && !zero)) {
-        return totem::Unexpected{std::string(quantity.needs)};
+        return std::unexpected{std::string(quantity.needs)};
     }
     const double value = zero ? 0 : number * unit->factor;
     if (value < 0 || value > quantity.most) {
-        return totem::Unexpected{"must be from 0 to " + std::string(quantity.most_text)};
+        return std::unexpected{"must be from 0 to " + std::string(quantity.most_text)};
     }
     return value;
 }
 
 // A value that is not 0 never rounds to 0.
 template <typename T>
-totem::Result<T, std::string> parse_whole(std::string_view text, const Quantity& quantity) {
+totem::Result<T> parse_whole(std::string_view text, const Quantity& quantity) {
     const auto value = parse_quantity(text, quantity);
     if (!value) {
-        return totem::Unexpected{value.error()};
+        return std::unexpected{value.error()};
     }
     return static_cast<T>(*value == 0 ? 0 : std::max(std::llround(*value), 1LL));
 }
@@ -72,7 +72,7 @@ std::string scaled_text(double value, std::initializer_list<Unit> units) {
 
 }  // namespace
 
-totem::Result<totem::Duration, std::string> parse_duration(std::string_view text) {
+totem::Result<totem::Duration> parse_duration(std::string_view text) {
     return parse_whole<totem::Duration>(
         text, {{{"us", 1e3},
                 {"\u00B5s", 1e3},
@@ -86,12 +86,12 @@ totem::Result<totem::Duration, std::string> parse_duration(std::string_view text
                "1000h"});
 }
 
-totem::Result<std::uint32_t, std::string> parse_percent(std::string_view text) {
+totem::Result<std::uint32_t> parse_percent(std::string_view text) {
     return parse_whole<std::uint32_t>(
         text, {{{"%", 1e4}}, "must be a percentage, as in \"0.5%\"", 1e6, "100%"});
 }
 
-totem::Result<std::uint64_t, std::string> parse_bandwidth(std::string_view text) {
+totem::Result<std::uint64_t> parse_bandwidth(std::string_view text) {
     text = totem::config::trim(text);
     std::string plain(text.substr(0, text.size() - (text.ends_with("bit/s") ? 2 : 0)));
     if (plain.ends_with("bps")) {
@@ -110,7 +110,7 @@ totem::Result<std::uint64_t, std::string> parse_bandwidth(std::string_view text)
                 "1000Gbit"});
 }
 
-totem::Result<std::uint64_t, std::string> parse_size(std::string_view text) {
+totem::Result<std::uint64_t> parse_size(std::string_view text) {
     return parse_whole<std::uint64_t>(
         text, {{{"B", 1}, {"kB", 1e3}, {"KB", 1e3}, {"KiB", 1024}, {"MB", 1e6}, {"MiB", 1 << 20}},
                "must be a size in B, kB, KiB, MB or MiB, as in \"200B\" or \"4KiB\"",
@@ -118,7 +118,7 @@ totem::Result<std::uint64_t, std::string> parse_size(std::string_view text) {
                "1024MiB"});
 }
 
-totem::Result<double, std::string> parse_rate(std::string_view text) {
+totem::Result<double> parse_rate(std::string_view text) {
     return parse_quantity(text, {{{"/s", 1}, {"/min", 1.0 / 60}},
                                  "must be a rate, as in \"10/s\" or \"30/min\"",
                                  1e6,

@@ -143,9 +143,8 @@ class ProcessPool {
         }
         const int status = end_worker(*worker);
         workers_.erase(worker);
-        results.emplace(index,
-                        totem::Unexpected{kind && text ? Crash{*kind, *text}
-                                                       : Crash{"crash", ending_text(status)}});
+        results.emplace(index, std::unexpected{kind && text ? Crash{*kind, *text}
+                                                            : Crash{"crash", ending_text(status)}});
     }
 
     // A sanitizer reports leaks by the exit status. A crash in work that nobody wants is no error.

@@ -67,7 +67,7 @@ class FakeCluster final : public pvecm::Cluster {
     totem::Result<pvecm::View, pvecm::ClusterError> look() override {
         ++looks;
         if (!down.empty()) {
-            return totem::Unexpected{pvecm::ClusterError{down}};
+            return std::unexpected{pvecm::ClusterError{down}};
         }
         return looks > 1 && later ? *later : view;
     }

@@ -16,8 +16,8 @@ namespace fault = sim::fault;
 using fault::Field;
 using sim::Fault;
 
-totem::Result<sim::Scenario, std::string> load(const std::string& table,
-                                               const char* cluster = "profile = 'calm'") {
+totem::Result<sim::Scenario> load(const std::string& table,
+                                  const char* cluster = "profile = 'calm'") {
     const std::string path = sim::scratch_file("fault_kinds_test.toml");
     std::ofstream(path) << "nodes = 3\nnetworks = 2\n" << cluster << "\n[[fault]]\n" << table;
     return sim::load_scenario(path);

@@ -32,7 +32,7 @@ bool arrives(PacketNetwork& network, sim::Direction path, std::size_t bytes = 10
     return network.send({}, path, {totem::FrameType::kData, bytes, for_all}).count == 1;
 }
 
-totem::Result<sim::Scenario, std::string> load(const std::string& text) {
+totem::Result<sim::Scenario> load(const std::string& text) {
     const std::string path = sim::scratch_file("networks_test.toml");
     std::ofstream(path) << text;
     return sim::load_scenario(path);

@@ -13,7 +13,6 @@ namespace sim {
 namespace {
 
 using std::chrono::milliseconds;
-using totem::Unexpected;
 
 cfs::StoreError failed(const char* text) { return {cfs::StoreErrorKind::kFailed, text}; }
 
@@ -55,7 +54,7 @@ class SimulatedDisk final : public cfs::testing::Disk {
                     return cfs::Aside(*aside);
                 }
             }
-            return Unexpected{failed("no such aside")};
+            return std::unexpected{failed("no such aside")};
         }
         totem::Result<Committed, cfs::StoreError> drop_aside(std::uint64_t id) override {
             of_.disk_.drop_aside(id);
@@ -73,14 +72,14 @@ class SimulatedDisk final : public cfs::testing::Disk {
             now_ = *disk_.due();
             const auto answer = disk_.settle(now_);
             if (answer && std::holds_alternative<cfs::StoreFailed>(*answer)) {
-                return Unexpected{std::get<cfs::StoreFailed>(*answer).error};
+                return std::unexpected{std::get<cfs::StoreFailed>(*answer).error};
             }
             if (answer) {
                 return cfs::Store::Committed{std::get<cfs::Stored>(*answer).backup};
             }
             before_.push_back(disk_);
         }
-        return Unexpected{failed("nothing is due")};
+        return std::unexpected{failed("nothing is due")};
     }
 
     StoreDisk disk_;

@@ -19,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-totem::Result<Scenario, std::string> load(const std::string& text) {
+totem::Result<Scenario> load(const std::string& text) {
     const std::string path = scratch_file("strikes_test.toml");
     std::ofstream(path) << text;
     return load_scenario(path);

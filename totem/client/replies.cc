@@ -18,7 +18,7 @@ std::string_view text_at(ByteView bytes, std::size_t offset, std::size_t size) {
 Decoded<std::string_view> group_at(ByteView bytes, std::size_t offset) {
     const std::uint32_t size = u32_field(bytes, offset);
     if (size > kGroupNameMax || !has_field(bytes, offset + 8, kGroupNameMax)) {
-        return Unexpected<Malformed>{"group name too long"};
+        return std::unexpected<Malformed>{"group name too long"};
     }
     return text_at(bytes, offset + 8, size);
 }
@@ -62,7 +62,7 @@ Decoded<CpgEvent> decode_membership(ByteView event) {
     constexpr std::size_t kFixed = 184;
     const auto group = group_at(event, 24);
     if (!group) {
-        return Unexpected<Malformed>{group.error()};
+        return std::unexpected<Malformed>{group.error()};
     }
     GroupMembership membership;
     membership.group = *group;
@@ -72,7 +72,7 @@ Decoded<CpgEvent> decode_membership(ByteView event) {
     if (!tail.take_changes(u32_field(event, 160), members) ||
         !tail.take_changes(u32_field(event, 176), membership.left) ||
         !tail.take_changes(u32_field(event, 168), membership.joined)) {
-        return Unexpected<Malformed>{"group membership too short"};
+        return std::unexpected<Malformed>{"group membership too short"};
     }
     for (const Change& member : members) {
         membership.members.push_back(member.process);
@@ -85,7 +85,7 @@ Decoded<CpgEvent> decode_message(ByteView event) {
     const auto group = group_at(event, 24);
     const std::uint32_t size = u32_field(event, 160);
     if (!group || !has_field(event, kFixed, size)) {
-        return Unexpected<Malformed>{"group message too short"};
+        return std::unexpected<Malformed>{"group message too short"};
     }
     return CpgEvent{GroupMessage{*group,
                                  {NodeId{u32_field(event, 168)}, u32_field(event, 176)},
@@ -97,7 +97,7 @@ Decoded<CpgEvent> decode_message_part(ByteView event) {
     const auto group = group_at(event, 24);
     const std::uint32_t size = u32_field(event, 168);
     if (!group || !has_field(event, kFixed, size)) {
-        return Unexpected<Malformed>{"part of a group message too short"};
+        return std::unexpected<Malformed>{"part of a group message too short"};
     }
     return CpgEvent{GroupMessagePart{*group,
                                      {NodeId{u32_field(event, 176)}, u32_field(event, 184)},
@@ -110,7 +110,7 @@ Decoded<CpgEvent> decode_ring_membership(ByteView event) {
     constexpr std::size_t kFixed = 44;
     RingMembership membership{ring_field(event, 24), {}};
     if (!Tail(event, kFixed).take_nodes(u32_field(event, 40), membership.members)) {
-        return Unexpected<Malformed>{"ring membership too short"};
+        return std::unexpected<Malformed>{"ring membership too short"};
     }
     return CpgEvent{std::move(membership)};
 }
@@ -120,7 +120,7 @@ Decoded<CpgEvent> decode_order_news(ByteView event) {
     const OrderNews::Kind kind{u32_field(event, 24)};
     if (event.size() < kBytes || kind < OrderNews::Kind::kVouching ||
         kind > OrderNews::Kind::kTokenWaits) {
-        return Unexpected<Malformed>{"news of the order too short, or of an unknown kind"};
+        return std::unexpected<Malformed>{"news of the order too short, or of an unknown kind"};
     }
     return CpgEvent{
         OrderNews{kind, field<std::uint64_t>(event, 32), (u32_field(event, 28) & 1U) != 0}};
@@ -133,7 +133,7 @@ Decoded<Header> expect_ok(ByteView reply, std::size_t bytes) {
         return header;
     }
     if (header->error != Error::kOk || reply.size() < bytes) {
-        return Unexpected<Malformed>{"not a complete reply that says OK"};
+        return std::unexpected<Malformed>{"not a complete reply that says OK"};
     }
     return header;
 }
@@ -142,7 +142,7 @@ Decoded<Header> expect_ok(ByteView reply, std::size_t bytes) {
 
 Decoded<Header> decode_header(ByteView message) {
     if (message.size() < kReplyHeaderBytes || u32_field(message, 8) > message.size()) {
-        return Unexpected<Malformed>{"message too short for its header"};
+        return std::unexpected<Malformed>{"message too short for its header"};
     }
     return Header{u32_field(message, 0), Error{u32_field(message, 16)}};
 }
@@ -150,7 +150,7 @@ Decoded<Header> decode_header(ByteView message) {
 Decoded<NodeId> decode_local_get(ByteView reply) {
     constexpr std::size_t kBytes = 32;
     if (const auto header = expect_ok(reply, kBytes); !header) {
-        return Unexpected<Malformed>{header.error()};
+        return std::unexpected<Malformed>{header.error()};
     }
     return NodeId{u32_field(reply, 24)};
 }
@@ -158,11 +158,11 @@ Decoded<NodeId> decode_local_get(ByteView reply) {
 Decoded<std::vector<Process>> decode_membership_get(ByteView reply) {
     constexpr std::size_t kBytes = 9248;
     if (const auto header = expect_ok(reply, kBytes); !header) {
-        return Unexpected<Malformed>{header.error()};
+        return std::unexpected<Malformed>{header.error()};
     }
     std::vector<Change> members;
     if (!Tail(reply, 32).take_changes(u32_field(reply, 24), members)) {
-        return Unexpected<Malformed>{"group membership too short"};
+        return std::unexpected<Malformed>{"group membership too short"};
     }
     std::vector<Process> processes;
     processes.reserve(members.size());
@@ -175,7 +175,7 @@ Decoded<std::vector<Process>> decode_membership_get(ByteView reply) {
 Decoded<std::uint32_t> decode_quorum_number(ByteView reply) {
     constexpr std::size_t kBytes = 32;
     if (const auto header = expect_ok(reply, kBytes); !header) {
-        return Unexpected<Malformed>{header.error()};
+        return std::unexpected<Malformed>{header.error()};
     }
     return u32_field(reply, 24);
 }
@@ -185,7 +185,7 @@ Decoded<VoteInfo> decode_vote_info(ByteView reply) {
     constexpr std::size_t kName = 60;
     constexpr std::size_t kNameBytes = 255;
     if (const auto header = expect_ok(reply, kBytes); !header) {
-        return Unexpected<Malformed>{header.error()};
+        return std::unexpected<Malformed>{header.error()};
     }
     VoteInfo info;
     info.node = NodeId{u32_field(reply, 24)};
@@ -205,7 +205,7 @@ Decoded<VoteInfo> decode_vote_info(ByteView reply) {
 Decoded<CmapValue> decode_cmap_get(ByteView reply) {
     constexpr std::size_t kFixed = 40;
     if (const auto header = expect_ok(reply, kFixed); !header) {
-        return Unexpected<Malformed>{header.error()};
+        return std::unexpected<Malformed>{header.error()};
     }
     const auto size = field<std::uint64_t>(reply, 24);
     // A request that asked for the length only is answered without the value.
@@ -217,7 +217,7 @@ Decoded<CmapValue> decode_cmap_get(ByteView reply) {
 Decoded<std::uint64_t> decode_cmap_track_add(ByteView reply) {
     constexpr std::size_t kBytes = 32;
     if (const auto header = expect_ok(reply, kBytes); !header) {
-        return Unexpected<Malformed>{header.error()};
+        return std::unexpected<Malformed>{header.error()};
     }
     return field<std::uint64_t>(reply, 24);
 }
@@ -225,7 +225,7 @@ Decoded<std::uint64_t> decode_cmap_track_add(ByteView reply) {
 Decoded<CpgEvent> decode_cpg_event(ByteView event) {
     const auto header = decode_header(event);
     if (!header) {
-        return Unexpected<Malformed>{header.error()};
+        return std::unexpected<Malformed>{header.error()};
     }
     switch (header->id) {
         case 4:
@@ -239,7 +239,7 @@ Decoded<CpgEvent> decode_cpg_event(ByteView event) {
         case 65:
             return decode_order_news(event);
         default:
-            return Unexpected<Malformed>{"unknown event of cpg"};
+            return std::unexpected<Malformed>{"unknown event of cpg"};
     }
 }
 
@@ -267,7 +267,7 @@ Decoded<QuorumEvent> decode_quorum_event(ByteView event) {
         const Duration until{static_cast<Duration::rep>(field<std::uint64_t>(event, 24))};
         return QuorumEvent{LeaseNotification{Instant{until}}};
     }
-    return Unexpected<Malformed>{"unknown or short event of quorum"};
+    return std::unexpected<Malformed>{"unknown or short event of quorum"};
 }
 
 Decoded<KeyChange> decode_cmap_event(ByteView event) {
@@ -276,13 +276,13 @@ Decoded<KeyChange> decode_cmap_event(ByteView event) {
     const auto header = decode_header(event);
     const auto key_size = field<std::uint16_t>(event, 32);
     if (!header || header->id != 9 || event.size() < kFixed || key_size > kKeyMax) {
-        return Unexpected<Malformed>{"unknown or short event of cmap"};
+        return std::unexpected<Malformed>{"unknown or short event of cmap"};
     }
     const auto now_size = field<std::uint64_t>(event, 320);
     const auto before_size = field<std::uint64_t>(event, 328);
     const std::size_t left = event.size() - kFixed;
     if (now_size > left || before_size > left - now_size) {
-        return Unexpected<Malformed>{"event of cmap too short for its values"};
+        return std::unexpected<Malformed>{"event of cmap too short for its values"};
     }
     const ByteView values = event.subspan(kFixed);
     KeyChange change;

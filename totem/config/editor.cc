@@ -185,9 +185,9 @@ std::uint64_t ConfigEditor::raise_version(std::uint64_t above) {
     return version + 1;
 }
 
-Result<std::string, std::string> ConfigEditor::text() const {
+Result<std::string> ConfigEditor::text() const {
     if (!error_.empty()) {
-        return Unexpected{error_};
+        return std::unexpected{error_};
     }
     std::string text;
     for (const std::string& line : lines_) {

@@ -54,7 +54,7 @@ class ConfigEditor {
     std::uint64_t raise_version(std::uint64_t above = 0);
 
     // UTF-8. It has CRLF line ends if the original had.
-    [[nodiscard]] Result<std::string, std::string> text() const;
+    [[nodiscard]] Result<std::string> text() const;
 
   private:
     [[nodiscard]] std::vector<const Item*> sections(std::string_view path) const;

@@ -29,20 +29,20 @@ struct Header {
 
 inline Result<Header, DecodeError> read_header(Bytes frame) {
     if (frame.size() < kFrameHeaderBytes) {
-        return Unexpected{DecodeError::kTooShort};
+        return std::unexpected{DecodeError::kTooShort};
     }
     ByteReader in(frame);
     const std::uint16_t magic = in.u16();
     if (magic != kMagic) {
-        return Unexpected{magic == kMagicSwapped ? DecodeError::kOtherEndian
-                                                 : DecodeError::kWrongMagic};
+        return std::unexpected{magic == kMagicSwapped ? DecodeError::kOtherEndian
+                                                      : DecodeError::kWrongMagic};
     }
     if (in.u8() != kVersion) {
-        return Unexpected{DecodeError::kWrongVersion};
+        return std::unexpected{DecodeError::kWrongVersion};
     }
     const std::uint8_t type = in.u8();
     if (type > static_cast<std::uint8_t>(FrameType::kHoldCancel)) {
-        return Unexpected{DecodeError::kUnknownType};
+        return std::unexpected{DecodeError::kUnknownType};
     }
     Header header;
     header.type = static_cast<FrameType>(type);
@@ -60,13 +60,13 @@ inline Result<Header, DecodeError> expect(Bytes frame, FrameType type, std::size
         return header;
     }
     if (header->type != type) {
-        return Unexpected{DecodeError::kUnknownType};
+        return std::unexpected{DecodeError::kUnknownType};
     }
     if (frame.size() < bytes) {
-        return Unexpected{DecodeError::kTooShort};
+        return std::unexpected{DecodeError::kTooShort};
     }
     if (header->from == kNoNode && !nobody_allowed) {
-        return Unexpected{DecodeError::kZeroNode};
+        return std::unexpected{DecodeError::kZeroNode};
     }
     return header;
 }
@@ -86,10 +86,10 @@ Result<NodeList, DecodeError> read_nodes(ByteReader& in, std::uint32_t count) {
     for (std::uint32_t i = 0; i < count; ++i) {
         const NodeId node = in.node();
         if (node == kNoNode) {
-            return Unexpected{DecodeError::kZeroNode};
+            return std::unexpected{DecodeError::kZeroNode};
         }
         if (!nodes.insert(node)) {
-            return Unexpected{DecodeError::kDuplicateNode};
+            return std::unexpected{DecodeError::kDuplicateNode};
         }
     }
     return nodes;
@@ -156,7 +156,7 @@ const char* to_string(DecodeError error) noexcept {
 Result<FrameType, DecodeError> peek_type(Bytes frame) {
     const auto header = read_header(frame);
     if (!header) {
-        return Unexpected{header.error()};
+        return std::unexpected{header.error()};
     }
     return header->type;
 }
@@ -172,14 +172,14 @@ NodeId claimed_sender(Bytes frame) noexcept {
 Result<OrfToken, DecodeError> decode_orf_token(Bytes frame) {
     const auto header = expect(frame, FrameType::kOrfToken, kOrfTokenBytes);
     if (!header) {
-        return Unexpected{header.error()};
+        return std::unexpected{header.error()};
     }
     const std::uint32_t count = ByteReader(frame.subspan(kRtrCountAt)).u32();
     if (count > kRtrEntriesMax) {
-        return Unexpected{DecodeError::kTooMany};
+        return std::unexpected{DecodeError::kTooMany};
     }
     if (frame.size() < kOrfTokenBytes + count * kRtrEntryBytes) {
-        return Unexpected{DecodeError::kTooShort};
+        return std::unexpected{DecodeError::kTooShort};
     }
     return read_orf_token(body_of(frame), header->from);
 }
@@ -187,11 +187,11 @@ Result<OrfToken, DecodeError> decode_orf_token(Bytes frame) {
 Result<DataHeader, DecodeError> decode_data_header(Bytes frame) {
     const auto header = expect(frame, FrameType::kData, kDataHeaderBytes);
     if (!header) {
-        return Unexpected{header.error()};
+        return std::unexpected{header.error()};
     }
     if (header->encapsulated != kEncapsulatedRecovery &&
         header->encapsulated != kEncapsulatedNormal) {
-        return Unexpected{DecodeError::kBadEncapsulation};
+        return std::unexpected{DecodeError::kBadEncapsulation};
     }
     ByteReader in = body_of(frame);
     DataHeader data;
@@ -206,7 +206,7 @@ Result<DataHeader, DecodeError> decode_data_header(Bytes frame) {
     data.guarantee = in.u32() == static_cast<std::uint32_t>(Guarantee::kSafe) ? Guarantee::kSafe
                                                                               : Guarantee::kAgreed;
     if (data.system_from == kNoNode) {
-        return Unexpected{DecodeError::kZeroNode};
+        return std::unexpected{DecodeError::kZeroNode};
     }
     return data;
 }
@@ -214,7 +214,7 @@ Result<DataHeader, DecodeError> decode_data_header(Bytes frame) {
 Result<MergeDetect, DecodeError> decode_merge_detect(Bytes frame) {
     const auto header = expect(frame, FrameType::kMergeDetect, kMergeDetectBytes);
     if (!header) {
-        return Unexpected{header.error()};
+        return std::unexpected{header.error()};
     }
     ByteReader in = body_of(frame);
     MergeDetect message;
@@ -222,7 +222,7 @@ Result<MergeDetect, DecodeError> decode_merge_detect(Bytes frame) {
     message.system_from = in.node();
     message.ring = in.ring();
     if (message.system_from == kNoNode) {
-        return Unexpected{DecodeError::kZeroNode};
+        return std::unexpected{DecodeError::kZeroNode};
     }
     return message;
 }
@@ -230,33 +230,33 @@ Result<MergeDetect, DecodeError> decode_merge_detect(Bytes frame) {
 Result<Join, DecodeError> decode_join(Bytes frame) {
     const auto header = expect(frame, FrameType::kJoin, kJoinBytes, true);
     if (!header) {
-        return Unexpected{header.error()};
+        return std::unexpected{header.error()};
     }
     ByteReader in = body_of(frame);
     Join join;
     join.from = header->from;
     join.system_from = in.node();
     if (join.system_from == kNoNode) {
-        return Unexpected{DecodeError::kZeroNode};
+        return std::unexpected{DecodeError::kZeroNode};
     }
     const std::uint32_t proc_count = in.u32();
     const std::uint32_t failed_count = in.u32();
     join.ring_seq = in.u64();
     if (proc_count > kProcessorsMax || failed_count > kProcessorsMax) {
-        return Unexpected{DecodeError::kTooMany};
+        return std::unexpected{DecodeError::kTooMany};
     }
     // Bytes behind the lists are tolerated, as every deployed peer does (wire.md 3.4).
     const std::size_t nodes = std::size_t{proc_count} + failed_count;
     if (in.left() < kNodeBytes * nodes) {
-        return Unexpected{DecodeError::kTooShort};
+        return std::unexpected{DecodeError::kTooShort};
     }
     auto proc = read_nodes(in, proc_count);
     if (!proc) {
-        return Unexpected{proc.error()};
+        return std::unexpected{proc.error()};
     }
     auto failed = read_nodes(in, failed_count);
     if (!failed) {
-        return Unexpected{failed.error()};
+        return std::unexpected{failed.error()};
     }
     join.proc = *proc;
     join.failed = *failed;
@@ -266,7 +266,7 @@ Result<Join, DecodeError> decode_join(Bytes frame) {
 Result<CommitToken, DecodeError> decode_commit_token(Bytes frame) {
     const auto header = expect(frame, FrameType::kCommitToken, kCommitTokenBytes);
     if (!header) {
-        return Unexpected{header.error()};
+        return std::unexpected{header.error()};
     }
     ByteReader in = body_of(frame);
     CommitToken token;
@@ -277,21 +277,21 @@ Result<CommitToken, DecodeError> decode_commit_token(Bytes frame) {
     token.memb_index = in.u32();
     const std::uint32_t count = in.u32();
     if (count > kProcessorsMax) {
-        return Unexpected{DecodeError::kTooMany};
+        return std::unexpected{DecodeError::kTooMany};
     }
     if (in.left() < count * (kNodeBytes + kCommitEntryBytes)) {
-        return Unexpected{DecodeError::kTooShort};
+        return std::unexpected{DecodeError::kTooShort};
     }
     if (count == 0 || token.memb_index > count) {
-        return Unexpected{DecodeError::kBadIndex};
+        return std::unexpected{DecodeError::kBadIndex};
     }
     auto addresses = read_nodes(in, count);
     if (!addresses) {
-        return Unexpected{addresses.error()};
+        return std::unexpected{addresses.error()};
     }
     token.addresses = *addresses;
     if (!std::ranges::is_sorted(token.addresses.view())) {
-        return Unexpected{DecodeError::kBadIndex};
+        return std::unexpected{DecodeError::kBadIndex};
     }
     for (std::uint32_t i = 0; i < count; ++i) {
         CommitEntry entry;
@@ -307,7 +307,7 @@ Result<CommitToken, DecodeError> decode_commit_token(Bytes frame) {
 Result<HoldCancel, DecodeError> decode_hold_cancel(Bytes frame) {
     const auto header = expect(frame, FrameType::kHoldCancel, kHoldCancelBytes);
     if (!header) {
-        return Unexpected{header.error()};
+        return std::unexpected{header.error()};
     }
     ByteReader in = body_of(frame);
     HoldCancel message;

@@ -27,7 +27,7 @@ Server::~Server() {
     collect_frames();
 }
 
-Result<Server::Started, std::string> Server::start() {
+Result<Server::Started> Server::start() {
     for (const ServiceEntry& service : options_.services) {
         remove_stale_buffers(service.name + options_.name_suffix);
     }
@@ -48,7 +48,7 @@ Result<Server::Started, std::string> Server::start() {
     std::string problem = outcome.get();
     if (!problem.empty()) {
         thread_.join();
-        return Unexpected{std::move(problem)};
+        return std::unexpected{std::move(problem)};
     }
     return Started{};
 }

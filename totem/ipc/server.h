@@ -90,7 +90,7 @@ class Server {
 
     // Listens on every door. The error says which one could not be had and why.
     struct Started {};
-    [[nodiscard]] Result<Started, std::string> start();
+    [[nodiscard]] Result<Started> start();
     // Begins to withdraw the doors and to disconnect everybody; ended() tells when that is done,
     // and until then what clients did last comes in as before.
     void withdraw();

@@ -42,22 +42,22 @@ void KnetCipher::Free::operator()(EVP_MAC_CTX* context) const noexcept {
     ::EVP_MAC_CTX_free(context);
 }
 
-Result<KnetCipher, std::string> KnetCipher::make(const KnetCrypto& crypto) {
+Result<KnetCipher> KnetCipher::make(const KnetCrypto& crypto) {
     KnetCipher cipher;
     if (!crypto.key) {
         return cipher;
     }
     if (const std::size_t size = crypto.key->bytes().size();
         size < kKeyFileBytesMin || size > kKeyFileBytesMax) {
-        return Unexpected{"The key has " + std::to_string(size) + " bytes, and knet needs " +
-                          std::to_string(kKeyFileBytesMin) + " to " +
-                          std::to_string(kKeyFileBytesMax)};
+        return std::unexpected{"The key has " + std::to_string(size) + " bytes, and knet needs " +
+                               std::to_string(kKeyFileBytesMin) + " to " +
+                               std::to_string(kKeyFileBytesMax)};
     }
     if (!cipher.load_hash(crypto) || (crypto.cipher != "none" && !cipher.load_cipher(crypto))) {
-        return Unexpected{"OpenSSL cannot use crypto_cipher " + crypto.cipher +
-                          " with crypto_hash " + crypto.hash + ": " + openssl_reason() +
-                          ". Check the providers in openssl.cnf, or choose other algorithms. "
-                          "totemd never falls back to clear text"};
+        return std::unexpected{"OpenSSL cannot use crypto_cipher " + crypto.cipher +
+                               " with crypto_hash " + crypto.hash + ": " + openssl_reason() +
+                               ". Check the providers in openssl.cnf, or choose other algorithms. "
+                               "totemd never falls back to clear text"};
     }
     return cipher;
 }

@@ -32,7 +32,7 @@ struct KnetCrypto {
 class KnetCipher {
   public:
     // The error is one line for the log.
-    [[nodiscard]] static Result<KnetCipher, std::string> make(const KnetCrypto& crypto);
+    [[nodiscard]] static Result<KnetCipher> make(const KnetCrypto& crypto);
 
     [[nodiscard]] const knet::Protection& protection() const noexcept { return protection_; }
     [[nodiscard]] bool is_clear() const noexcept { return mac_ == nullptr; }

@@ -18,7 +18,7 @@ constexpr IpAddress kAnyV6{IpAddress::Family::kV6, {}, 0};
 
 Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
     if (config.local.is_unspecified() || config.port < 2) {
-        return Unexpected{LinkError{"link without a local address or port", EINVAL}};
+        return std::unexpected{LinkError{"link without a local address or port", EINVAL}};
     }
     LinkSockets sockets;
     sockets.link_ = config.link;
@@ -28,9 +28,9 @@ Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
         local.scope = interface_of(local).value_or(InterfaceState{}).index;
         if (local.scope == 0) {
             const std::string text = local.to_string();
-            return Unexpected{sockets.error("no interface has the link-local address " + text +
-                                                "; name one, as in " + text + "%eth0",
-                                            EADDRNOTAVAIL)};
+            return std::unexpected{sockets.error("no interface has the link-local address " + text +
+                                                     "; name one, as in " + text + "%eth0",
+                                                 EADDRNOTAVAIL)};
         }
     }
     const bool udp = config.transport == Transport::kUdp;
@@ -41,7 +41,7 @@ Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
         failed = sockets.open_multicast(config);
     }
     if (failed) {
-        return Unexpected{*std::move(failed)};
+        return std::unexpected{*std::move(failed)};
     }
     sockets.segmentation_error_ = net::segmentation_error(sockets.sender());
     if (config.offload) {
@@ -75,7 +75,7 @@ std::optional<LinkError> LinkSockets::bind(FileDescriptor& socket, const IpAddre
                                            std::uint16_t port) const {
     Result<FileDescriptor, SocketError> opened = open_socket(address, port, options_);
     if (opened) {
-        socket = std::move(opened).value();
+        socket = std::move(*opened);
         return std::nullopt;
     }
     const SocketError& failed = opened.error();
@@ -100,12 +100,11 @@ FileDescriptor LinkSockets::open_extra_sender(unsigned interface_index) const {
     BindOptions options = options_;
     options.send_only = true;
     Result<FileDescriptor, SocketError> opened = open_socket(local_, sending_port_, options);
-    if (!opened ||
-        (group_.is_multicast() &&
-         set_multicast_out(opened.value().get(), {local_, interface_index, ttl_}) != 0)) {
+    if (!opened || (group_.is_multicast() &&
+                    set_multicast_out(opened->get(), {local_, interface_index, ttl_}) != 0)) {
         return {};
     }
-    return std::move(opened).value();
+    return std::move(*opened);
 }
 
 }  // namespace totem::net

@@ -144,15 +144,15 @@ std::string check_key_access(const std::string& path, KeyAccess action) {
 Result<SecretBytes, KeyError> load_key_file(const std::string& path) {
     const FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     if (!file.valid()) {
-        return Unexpected{KeyError{"Could not open " + path + ": " +
-                                   std::strerror(errno)}};  // NOLINT(concurrency-mt-unsafe)
+        return std::unexpected{KeyError{"Could not open " + path + ": " +
+                                        std::strerror(errno)}};  // NOLINT(concurrency-mt-unsafe)
     }
     struct stat status {};
     if (::fstat(file.get(), &status) != 0 || !S_ISREG(status.st_mode)) {
-        return Unexpected{KeyError{"Could not read " + path + ": not a regular file."}};
+        return std::unexpected{KeyError{"Could not read " + path + ": not a regular file."}};
     }
     if (const std::string owner = foreign_owner(path, status); !owner.empty()) {
-        return Unexpected{KeyError{"Key file " + path + " " + owner}};
+        return std::unexpected{KeyError{"Key file " + path + " " + owner}};
     }
     SecretBytes whole(kKeyFileBytesMax + 1);
     std::size_t size = 0;
@@ -163,17 +163,17 @@ Result<SecretBytes, KeyError> load_key_file(const std::string& path) {
         size += got > 0 ? static_cast<std::size_t>(got) : 0;
     }
     if (got < 0) {
-        return Unexpected{KeyError{"Could not read " + path + ": " +
-                                   std::strerror(errno)}};  // NOLINT(concurrency-mt-unsafe)
+        return std::unexpected{KeyError{"Could not read " + path + ": " +
+                                        std::strerror(errno)}};  // NOLINT(concurrency-mt-unsafe)
     }
     if (size < kKeyFileBytesMin) {
-        return Unexpected{KeyError{"Could only read " + std::to_string(size * 8) +
-                                   " bits of minimum " + std::to_string(kKeyFileBytesMin * 8) +
-                                   " bits from " + path + "."}};
+        return std::unexpected{KeyError{"Could only read " + std::to_string(size * 8) +
+                                        " bits of minimum " + std::to_string(kKeyFileBytesMin * 8) +
+                                        " bits from " + path + "."}};
     }
     if (size > kKeyFileBytesMax) {
-        return Unexpected{KeyError{"Key file " + path + " is longer than the maximum of " +
-                                   std::to_string(kKeyFileBytesMax * 8) + " bits."}};
+        return std::unexpected{KeyError{"Key file " + path + " is longer than the maximum of " +
+                                        std::to_string(kKeyFileBytesMax * 8) + " bits."}};
     }
     SecretBytes material(size);
     std::ranges::copy(whole.bytes().first(size), material.bytes().begin());

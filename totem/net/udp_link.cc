@@ -113,12 +113,12 @@ Result<UdpLink::Opened, LinkError> UdpLink::Impl::open(const LinkConfig& config,
     TOTEM_CHECK(listener_ == nullptr);
     Result<LinkSockets, LinkError> sockets = LinkSockets::open(config);
     if (!sockets) {
-        return Unexpected{sockets.error()};
+        return std::unexpected{sockets.error()};
     }
     config_ = config;
     listener_ = &listener;
     seal_ = seal;
-    attach(std::move(sockets).value());
+    attach(std::move(*sockets));
     return Opened{};
 }
 
@@ -188,7 +188,7 @@ void UdpLink::Impl::on_interface(const InterfaceWatch::State& state) {
         moved.local.scope = state.index;
         if (Result<LinkSockets, LinkError> sockets = LinkSockets::open(moved)) {
             detach();
-            attach(std::move(sockets).value());
+            attach(std::move(*sockets));
         } else {
             up_ = false;
             stats_.last_send_error = sockets.error().code;

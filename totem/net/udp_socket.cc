@@ -140,16 +140,16 @@ Result<FileDescriptor, SocketError> open_socket(const IpAddress& address, std::u
     const int family = address.family == IpAddress::Family::kV4 ? AF_INET : AF_INET6;
     FileDescriptor socket(::socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     if (!socket.valid()) {
-        return Unexpected{SocketError{"socket", errno}};
+        return std::unexpected{SocketError{"socket", errno}};
     }
     if (const char* failed = set_common(socket.get(), address.family, options)) {
-        return Unexpected{SocketError{failed, errno}};
+        return std::unexpected{SocketError{failed, errno}};
     }
     const SocketAddress target = socket_address_of(address, port);
     // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): as sockets have it
     const auto* name = reinterpret_cast<const sockaddr*>(&target.storage);
     if (::bind(socket.get(), name, target.size) != 0) {
-        return Unexpected{SocketError{"bind", errno}};
+        return std::unexpected{SocketError{"bind", errno}};
     }
     return socket;
 }

@@ -65,18 +65,17 @@ Result<ChildProcess, int> ChildProcess::spawn(std::vector<std::string> words,
     ::posix_spawnattr_destroy(&attributes);
     ::posix_spawn_file_actions_destroy(&actions);
     if (error != 0) {
-        return Unexpected{error};
+        return std::unexpected{error};
     }
     return ChildProcess{pid, options.cleanup};
 }
 
-Result<ChildProcess, std::string> ChildProcess::start(std::vector<std::string> words,
-                                                      const Options& options) {
+Result<ChildProcess> ChildProcess::start(std::vector<std::string> words, const Options& options) {
     const std::string program = words.front();
     auto child = spawn(std::move(words), options);
     if (!child) {
-        return Unexpected{"cannot run '" + program + "' - " +
-                          std::generic_category().message(child.error())};
+        return std::unexpected{"cannot run '" + program + "' - " +
+                               std::generic_category().message(child.error())};
     }
     return std::move(*child);
 }
@@ -84,7 +83,7 @@ Result<ChildProcess, std::string> ChildProcess::start(std::vector<std::string> w
 Result<ChildProcess, int> ChildProcess::fork(const std::function<int()>& work) noexcept {
     const pid_t pid = ::fork();
     if (pid < 0) {
-        return Unexpected{errno};
+        return std::unexpected{errno};
     }
     if (pid == 0) {
         ::_exit(work());

@@ -31,8 +31,8 @@ class ChildProcess {
     };
 
     // words[0] is looked up in PATH unless it has a slash.
-    [[nodiscard]] static Result<ChildProcess, std::string> start(std::vector<std::string> words,
-                                                                 const Options& options);
+    [[nodiscard]] static Result<ChildProcess> start(std::vector<std::string> words,
+                                                    const Options& options);
     // As start(), but the error is an errno.
     [[nodiscard]] static Result<ChildProcess, int> spawn(std::vector<std::string> words,
                                                          const Options& options);

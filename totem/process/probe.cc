@@ -54,7 +54,7 @@ std::string installed_path(const std::string& program) {
 Probe::Probe(const std::function<std::string()>& work)
     : output_(::memfd_create("probe", MFD_CLOEXEC)),
       child_(output_.valid() ? ChildProcess::fork([&]() -> int { run_child(output_.get(), work); })
-                             : Unexpected{errno}) {}
+                             : std::unexpected{errno}) {}
 
 Probe::Probe(const std::vector<std::string>& words)
     : Probe([&words]() -> std::string { become_program(words); }) {}

@@ -66,7 +66,7 @@ Result<PidFile, PidFileProblem> PidFile::acquire(const std::string& path) {
     for (;;) {
         const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0640);
         if (fd < 0) {
-            return Unexpected{PidFileProblem{Kind::kOpen, reason(errno)}};
+            return std::unexpected{PidFileProblem{Kind::kOpen, reason(errno)}};
         }
         PidFile file({}, fd);  // without a path until it is ours to remove
         struct flock whole {};
@@ -74,7 +74,8 @@ Result<PidFile, PidFileProblem> PidFile::acquire(const std::string& path) {
         whole.l_whence = SEEK_SET;
         if (::fcntl(fd, F_SETLK, &whole) != 0) {
             const bool in_use = errno == EAGAIN || errno == EACCES;
-            return Unexpected{PidFileProblem{in_use ? Kind::kInUse : Kind::kLock, reason(errno)}};
+            return std::unexpected{
+                PidFileProblem{in_use ? Kind::kInUse : Kind::kLock, reason(errno)}};
         }
         // Its holder may have removed it after we opened it: then the lock is on what nobody else
         // will find.
@@ -84,7 +85,7 @@ Result<PidFile, PidFileProblem> PidFile::acquire(const std::string& path) {
         const std::string text = std::format("{}\n", ::getpid());
         if (::ftruncate(fd, 0) != 0 ||
             ::write(fd, text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
-            return Unexpected{PidFileProblem{Kind::kWrite, reason(errno)}};
+            return std::unexpected{PidFileProblem{Kind::kWrite, reason(errno)}};
         }
         file.path_ = path;
         return file;
@@ -104,14 +105,14 @@ PidFile::~PidFile() {
     }
 }
 
-Result<Background, std::string> Background::enter() {
+Result<Background> Background::enter() {
     std::array<int, 2> ends{};
     if (::pipe2(ends.data(), O_CLOEXEC) != 0) {
-        return Unexpected{"Can't create a pipe: " + reason(errno)};
+        return std::unexpected{"Can't create a pipe: " + reason(errno)};
     }
     const pid_t child = ::fork();
     if (child < 0) {
-        return Unexpected{"Can't fork: " + reason(errno)};
+        return std::unexpected{"Can't fork: " + reason(errno)};
     }
     if (child == 0) {
         ::close(ends[0]);

@@ -52,7 +52,7 @@ class PidFile {
 class Background {
   public:
     // Before any thread exists. Returns in the daemon only.
-    [[nodiscard]] static Result<Background, std::string> enter();
+    [[nodiscard]] static Result<Background> enter();
     // Nothing to tell anybody: stays in the foreground.
     Background() = default;
     Background(Background&& other) noexcept;

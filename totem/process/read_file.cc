@@ -13,12 +13,12 @@ Result<std::string, int> read_file(const std::string& path) {
     // Opening a pipe would wait for somebody who writes.
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) {
-        return Unexpected{errno};
+        return std::unexpected{errno};
     }
     struct stat status {};
     if (::fstat(fd, &status) != 0 || !(S_ISREG(status.st_mode) || S_ISDIR(status.st_mode))) {
         ::close(fd);
-        return Unexpected{EINVAL};
+        return std::unexpected{EINVAL};
     }
     std::string text;
     std::array<char, 16384> piece{};
@@ -34,7 +34,7 @@ Result<std::string, int> read_file(const std::string& path) {
     const int problem = got < 0 ? errno : text.size() > kReadFileMax ? EFBIG : 0;
     ::close(fd);
     if (problem != 0) {
-        return Unexpected{problem};
+        return std::unexpected{problem};
     }
     return text;
 }

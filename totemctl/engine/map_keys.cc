@@ -46,8 +46,7 @@ totem::Result<MapKeys, DoorError> read_keys(const std::string& prefix) {
         error = map.keys(std::string(totem::kInForcePrefix) + prefix, in_force);
     }
     if (error != CS_OK) {
-        return totem::Unexpected{
-            DoorError{failed("Cannot read the CMAP service", error).text, true}};
+        return std::unexpected{DoorError{failed("Cannot read the CMAP service", error).text, true}};
     }
     MapKeys found;
     for (const std::string& name : names) {

@@ -11,7 +11,6 @@ namespace {
 
 using std::chrono::steady_clock;
 using totem::NodeId;
-using totem::Unexpected;
 
 DoorError unreachable(const char* text) { return {text, true}; }
 
@@ -119,10 +118,10 @@ std::optional<DoorError> QuorumDoors::wait(Wait wait) {
 
 totem::Result<View, DoorError> QuorumDoors::look() {
     if (auto error = subscribe(CS_TRACK_CURRENT)) {
-        return Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     if (auto error = wait(Wait::kForAnswer)) {
-        return Unexpected{std::move(*error)};
+        return std::unexpected{std::move(*error)};
     }
     return view();
 }
@@ -160,7 +159,7 @@ totem::Result<View, DoorError> QuorumDoors::view() {
     }
     if (votequorum_) {
         if (auto error = read_votes(view)) {
-            return Unexpected{std::move(*error)};
+            return std::unexpected{std::move(*error)};
         }
     }
     return view;

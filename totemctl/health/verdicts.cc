@@ -205,8 +205,8 @@ Verdict health_verdict(const Snapshot& snapshot, bool json) {
             health.level()};
 }
 
-totem::Result<Verdict, std::string> reboot_verdict(const Snapshot& snapshot,
-                                                   const std::string& node, bool json) {
+totem::Result<Verdict> reboot_verdict(const Snapshot& snapshot, const std::string& node,
+                                      bool json) {
     const Sentences say(snapshot);
     const ::health::NodeFacts* found = node_called(snapshot, node);
     if (found == nullptr && snapshot.ring.view) {
@@ -214,8 +214,8 @@ totem::Result<Verdict, std::string> reboot_verdict(const Snapshot& snapshot,
         for (const ::health::NodeFacts& each : snapshot.facts.nodes) {
             all.push_back(each.id);
         }
-        return totem::Unexpected{"--without '" + printable_path(node) +
-                                 "': no such node. The cluster has " + say.names(all)};
+        return std::unexpected{"--without '" + printable_path(node) +
+                               "': no such node. The cluster has " + say.names(all)};
     }
     const std::string name = found == nullptr ? printable_path(node) : say.name(found->id);
     Verdict verdict = judge_reboot(snapshot, found == nullptr ? totem::kNoNode : found->id);

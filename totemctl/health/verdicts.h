@@ -21,8 +21,7 @@ struct Verdict {
 
 // Whether the node with this name or id can be rebooted now: 0 yes, 2 no, and 1 if that cannot be
 // told. The error is a line for stderr, about a node that the cluster does not have.
-[[nodiscard]] totem::Result<Verdict, std::string> reboot_verdict(const Snapshot& snapshot,
-                                                                 const std::string& node,
-                                                                 bool json);
+[[nodiscard]] totem::Result<Verdict> reboot_verdict(const Snapshot& snapshot,
+                                                    const std::string& node, bool json);
 
 }  // namespace totemctl::health

@@ -35,7 +35,7 @@ totem::Result<ChildProcess, int> spawn(const std::vector<std::string>& words,
                                        const std::string& input) {
     const totem::net::FileDescriptor file(::memfd_create("notification", MFD_CLOEXEC));
     if (::pwrite(file.get(), input.data(), input.size(), 0) < 0) {
-        return totem::Unexpected{errno};
+        return std::unexpected{errno};
     }
     return ChildProcess::spawn(words, {.in = file.get(), .cleanup = ChildProcess::Cleanup::kNone});
 }
@@ -106,7 +106,7 @@ void Delivery::start(const std::string& path, const Notification& notification) 
         return;
     }
     const std::string& input = mail ? notification.mail : notification.json;
-    auto child = ::access(path.c_str(), X_OK) == 0 ? spawn(words, input) : totem::Unexpected{errno};
+    auto child = ::access(path.c_str(), X_OK) == 0 ? spawn(words, input) : std::unexpected{errno};
     if (child) {
         running_.push_back({path, std::move(*child)});
     } else {

@@ -44,7 +44,7 @@ NumberFile ring_id_file(const std::string& directory, NodeId self) {
     return {directory, "ringid_" + std::to_string(raw(self))};
 }
 
-Result<std::uint64_t, std::string> read_number(const NumberFile& where) {
+Result<std::uint64_t> read_number(const NumberFile& where) {
     const std::string path = where.path();
     const net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     std::array<std::byte, 9> bytes{};  // one more than there should be
@@ -53,7 +53,7 @@ Result<std::uint64_t, std::string> read_number(const NumberFile& where) {
         size = ::read(file.get(), bytes.data(), bytes.size());
     }
     if (size < 0 && (file.valid() || errno != ENOENT)) {
-        return Unexpected{problem("read", path, errno)};
+        return std::unexpected{problem("read", path, errno)};
     }
     // Anything else is torn, or what a real peer leaves behind when it dies between truncating and
     // writing.

@@ -31,7 +31,7 @@ struct NumberFile {
 
 // The number in the file, whatever it is; 0: there is no file, or only a part of one. The error is
 // one line for the log.
-[[nodiscard]] Result<std::uint64_t, std::string> read_number(const NumberFile& where);
+[[nodiscard]] Result<std::uint64_t> read_number(const NumberFile& where);
 
 // Writes it, durable on return. Returns an errno, or 0.
 [[nodiscard]] int write_number(const NumberFile& where, std::uint64_t number);

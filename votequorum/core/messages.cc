@@ -9,7 +9,6 @@ namespace votequorum {
 
 using totem::NodeId;
 using totem::Result;
-using totem::Unexpected;
 using totem::group::StructReader;
 using totem::group::StructWriter;
 
@@ -70,7 +69,7 @@ DeviceRenameBody encode(const DeviceRename& message) {
 
 Result<Nodeinfo, std::string_view> decode_nodeinfo(std::span<const std::byte> message) {
     if (message.size() != kMessageBytes) {
-        return Unexpected<std::string_view>{"nodeinfo is not of 32 bytes"};
+        return std::unexpected<std::string_view>{"nodeinfo is not of 32 bytes"};
     }
     const StructReader reader(message);
     return Nodeinfo{NodeId{reader.u32(16)}, reader.u32(20), reader.u32(24), reader.u32(28)};
@@ -78,17 +77,17 @@ Result<Nodeinfo, std::string_view> decode_nodeinfo(std::span<const std::byte> me
 
 Result<Reconfigure, std::string_view> decode_reconfigure(std::span<const std::byte> message) {
     if (message.size() != kMessageBytes) {
-        return Unexpected<std::string_view>{"reconfigure is not of 32 bytes"};
+        return std::unexpected<std::string_view>{"reconfigure is not of 32 bytes"};
     }
     const StructReader reader(message);
     const std::uint8_t parameter = reader.u8(24);
     if (parameter < 1 || parameter > 3) {
-        return Unexpected<std::string_view>{"reconfigure of an unknown parameter"};
+        return std::unexpected<std::string_view>{"reconfigure of an unknown parameter"};
     }
     const Reconfigure value{NodeId{reader.u32(16)}, reader.u32(20),
                             Reconfigure::Parameter{parameter}};
     if (value.parameter == Reconfigure::Parameter::kExpectedVotes && value.value == 0) {
-        return Unexpected<std::string_view>{"reconfigure to no expected votes"};
+        return std::unexpected<std::string_view>{"reconfigure to no expected votes"};
     }
     return value;
 }
@@ -96,26 +95,26 @@ Result<Reconfigure, std::string_view> decode_reconfigure(std::span<const std::by
 Result<DeviceRegistration, std::string_view> decode_device_registration(
     std::span<const std::byte> message) {
     if (message.size() != kHeaderBytes + std::tuple_size_v<DeviceRegistrationBody>) {
-        return Unexpected<std::string_view>{"device registration is not of 280 bytes"};
+        return std::unexpected<std::string_view>{"device registration is not of 280 bytes"};
     }
     const StructReader reader(message);
     const std::uint32_t operation = reader.u32(16);
     auto name = read_device_name(reader.bytes(20, kDeviceNameBytes));
     if (operation > 1 || !name || name->empty()) {
-        return Unexpected<std::string_view>{"device registration without operation or name"};
+        return std::unexpected<std::string_view>{"device registration without operation or name"};
     }
     return DeviceRegistration{DeviceRegistration::Operation{operation}, *std::move(name)};
 }
 
 Result<DeviceRename, std::string_view> decode_device_rename(std::span<const std::byte> message) {
     if (message.size() != kHeaderBytes + std::tuple_size_v<DeviceRenameBody>) {
-        return Unexpected<std::string_view>{"device renaming is not of 528 bytes"};
+        return std::unexpected<std::string_view>{"device renaming is not of 528 bytes"};
     }
     const StructReader reader(message);
     auto from = read_device_name(reader.bytes(16, kDeviceNameBytes));
     auto to = read_device_name(reader.bytes(16 + kDeviceNameBytes, kDeviceNameBytes));
     if (!from || !to || to->empty()) {
-        return Unexpected<std::string_view>{"device renaming without names"};
+        return std::unexpected<std::string_view>{"device renaming without names"};
     }
     return DeviceRename{*std::move(from), *std::move(to)};
 }

@@ -92,14 +92,14 @@ totem::Result<std::vector<StatusRecord>, const char*> decode_status_message(
     FieldReader in(message);
     const std::uint8_t format = in.u8();
     if (format > kStatusFormat) {
-        return totem::Unexpected<const char*>{"it has a newer format; upgrade this node"};
+        return std::unexpected<const char*>{"it has a newer format; upgrade this node"};
     }
     std::vector<StatusRecord> records;
     while (in.left() > 0) {
         records.push_back(read_record(in));
     }
     if (format == 0 || in.error()) {
-        return totem::Unexpected<const char*>{"it is malformed"};
+        return std::unexpected<const char*>{"it is malformed"};
     }
     return records;
 }

@@ -13,7 +13,6 @@ namespace cfs {
 namespace {
 
 using totem::Result;
-using totem::Unexpected;
 
 // A message's kind on the wire is its place in TransferQuestion or TransferAnswer, from here on.
 constexpr std::uint8_t kFirstQuestion = 1;
@@ -134,7 +133,7 @@ template <typename Message>
 Result<Message, DecodeError> finished(FieldReader& in, Message message) {
     in.require(in.left() == 0, DecodeError::kTrailingBytes);
     if (in.error()) {
-        return Unexpected{*in.error()};
+        return std::unexpected{*in.error()};
     }
     return message;
 }
@@ -149,7 +148,7 @@ Result<TransferPeek, DecodeError> peek_transfer(Bytes bytes) {
     peek.is_question = kind < kFirstAnswer;
     peek.is_piece = kind == kPieceQuestion || kind == kPiece;
     if (in.error()) {
-        return Unexpected{*in.error()};
+        return std::unexpected{*in.error()};
     }
     return peek;
 }

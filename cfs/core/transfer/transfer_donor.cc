@@ -10,7 +10,6 @@ namespace cfs {
 namespace {
 
 using totem::Result;
-using totem::Unexpected;
 
 SentEntry sent(const Entry& entry) {
     SentEntry sent;
@@ -55,12 +54,12 @@ TransferDonor::TransferDonor(NodeId self, std::shared_ptr<const TransferSnapshot
 Result<std::vector<std::byte>, TransferError> TransferDonor::answer(Bytes question) const {
     const auto asked = decode_transfer_question(question);
     if (!asked) {
-        return Unexpected{TransferError{TransferProblem::kMalformed, asked.error()}};
+        return std::unexpected{TransferError{TransferProblem::kMalformed, asked.error()}};
     }
     TOTEM_CHECK(asked->head.donor == self_);
     auto answer = std::visit([this](const auto& what) { return answer_to(what); }, asked->question);
     if (!answer) {
-        return Unexpected{answer.error()};
+        return std::unexpected{answer.error()};
     }
     return encode(TransferAnswered{asked->head, snapshot_->position, std::move(*answer)});
 }
@@ -117,11 +116,11 @@ TransferDonor::Answer TransferDonor::answer_to(const AskEntries& question) const
     for (const Inode inode : question.inodes) {
         const EntryRef entry = snapshot_->tree.find(inode);
         if (!entry) {
-            return Unexpected{TransferError{TransferProblem::kNotThere, {}, inode}};
+            return std::unexpected{TransferError{TransferProblem::kNotThere, {}, inode}};
         }
         bytes += sent_bytes_max(entry->content.size());
         if (bytes > kTransferListMax) {
-            return Unexpected{TransferError{TransferProblem::kTooMuch}};
+            return std::unexpected{TransferError{TransferProblem::kTooMuch}};
         }
         are.entries.push_back(sent(*entry));
     }
@@ -134,7 +133,7 @@ TransferDonor::Answer TransferDonor::answer_to(const AskBlocks& question) const 
         const EntryRef entry = snapshot_->tree.find(block.inode);
         if (!entry || block.number >= entry->content.blocks().size() ||
             !entry->content.blocks()[block.number]) {
-            return Unexpected{TransferError{TransferProblem::kNotThere, {}, block.inode}};
+            return std::unexpected{TransferError{TransferProblem::kNotThere, {}, block.inode}};
         }
         are.blocks.emplace_back(entry->content.blocks()[block.number]->bytes);
     }
@@ -142,7 +141,7 @@ TransferDonor::Answer TransferDonor::answer_to(const AskBlocks& question) const 
 }
 
 TransferDonor::Answer TransferDonor::answer_to(const AskRest& question) const {
-    const Unexpected nothing{TransferError{TransferProblem::kNotThere}};
+    const std::unexpected nothing{TransferError{TransferProblem::kNotThere}};
     switch (question.kind) {
         case RestKind::kRecords:
             if (question.number < snapshot_->records.size()) {

@@ -66,7 +66,7 @@ totem::Result<TransferReceiver::Taken, TransferError> TransferPacer::take(totem:
     Request& request = found->second;
     const auto piece = decode_piece(message);
     if (!piece) {
-        return totem::Unexpected{TransferError{TransferProblem::kMalformed, piece.error()}};
+        return std::unexpected{TransferError{TransferProblem::kMalformed, piece.error()}};
     }
     if (piece->offset != request.reply.size()) {
         return TransferReceiver::Taken::kIgnored;  // it came twice
@@ -80,7 +80,7 @@ totem::Result<TransferReceiver::Taken, TransferError> TransferPacer::take(totem:
     }
     const auto taken = receiver_.take(requests_.extract(found).mapped().reply);
     if (taken && *taken == TransferReceiver::Taken::kIgnored) {
-        return totem::Unexpected{TransferError{TransferProblem::kNotAsked}};
+        return std::unexpected{TransferError{TransferProblem::kNotAsked}};
     }
     return taken;
 }

@@ -7,7 +7,6 @@
 namespace cfs {
 
 using totem::Result;
-using totem::Unexpected;
 
 namespace {
 
@@ -74,7 +73,7 @@ Result<TransferReceiver::Taken, TransferError> TransferReceiver::take(Bytes answ
     }
     if (problem) {
         ended_ = true;
-        return Unexpected{*problem};
+        return std::unexpected{*problem};
     }
     return Taken::kTaken;
 }

@@ -7,12 +7,12 @@ namespace cfs {
 TransferReplies::Reply TransferReplies::answer(Bytes request) {
     const auto peek = peek_transfer(request);
     if (!peek) {
-        return totem::Unexpected{TransferError{TransferProblem::kMalformed, peek.error()}};
+        return std::unexpected{TransferError{TransferProblem::kMalformed, peek.error()}};
     }
     if (peek->is_piece) {
         const auto asked = decode_piece_question(request);
         if (!asked) {
-            return totem::Unexpected{TransferError{TransferProblem::kMalformed, asked.error()}};
+            return std::unexpected{TransferError{TransferProblem::kMalformed, asked.error()}};
         }
         return piece_for(*asked);
     }
@@ -38,7 +38,7 @@ TransferReplies::Reply TransferReplies::piece_for(const PieceAsked& asked) {
             return reply;
         }
         if (unfinished_.size() == kQuestionsUnderWay) {
-            return totem::Unexpected{TransferError{TransferProblem::kTooMuch}};
+            return std::unexpected{TransferError{TransferProblem::kTooMuch}};
         }
         unfinished_.emplace(asked.head.question, std::move(*reply));
     }

@@ -11,7 +11,6 @@ namespace cfs {
 namespace {
 
 using totem::Result;
-using totem::Unexpected;
 
 constexpr std::size_t kHeaderBytes = 32;
 constexpr std::size_t kRangeHeadBytes = 12;
@@ -317,10 +316,10 @@ void encode(const Operation& operation, std::vector<std::byte>& out) {
 
 Result<Operation, DecodeError> decode_operation(Bytes bytes) {
     if (bytes.size() < kHeaderBytes) {
-        return Unexpected{DecodeError::kTooShort};
+        return std::unexpected{DecodeError::kTooShort};
     }
     if (bytes.size() > kOperationBytesMax) {
-        return Unexpected{DecodeError::kTooLong};
+        return std::unexpected{DecodeError::kTooLong};
     }
     FieldReader in(bytes);
     const std::uint8_t format = in.u8();
@@ -337,7 +336,7 @@ Result<Operation, DecodeError> decode_operation(Bytes bytes) {
     read_change(in, kind - 1, operation.change);
     in.require(in.left() == 0, DecodeError::kTrailingBytes);
     if (in.error()) {
-        return Unexpected{*in.error()};
+        return std::unexpected{*in.error()};
     }
     return operation;
 }
@@ -352,7 +351,7 @@ Result<Ranges, DecodeError> decode_ranges(Bytes bytes) {
     Ranges ranges = read_ranges(in);
     in.require(in.left() == 0, DecodeError::kTrailingBytes);
     if (in.error()) {
-        return Unexpected{*in.error()};
+        return std::unexpected{*in.error()};
     }
     return ranges;
 }

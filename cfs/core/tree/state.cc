@@ -189,19 +189,19 @@ totem::Result<State, ImageError> State::adopt(const Image& image) {
     next.tree_ = tree_.fork();
     const TreeProblem problem = next.tree_.replace(image.entries, image.gone, image.limits);
     if (problem != TreeProblem::kNone) {
-        return totem::Unexpected{ImageError{ImageProblem::kTree, problem}};
+        return std::unexpected{ImageError{ImageProblem::kTree, problem}};
     }
     if (!next.history_.assign(image.records, image.floors)) {
-        return totem::Unexpected{ImageError{ImageProblem::kHistory}};
+        return std::unexpected{ImageError{ImageProblem::kHistory}};
     }
     if (!next.parts_.assign(image.parts)) {
-        return totem::Unexpected{ImageError{ImageProblem::kParts}};
+        return std::unexpected{ImageError{ImageProblem::kParts}};
     }
     next.limits_digest_ = digest_of(image.limits);
     next.adopted_ = true;
     const Digest said = image.records.empty() ? State{}.digest() : image.records.back().state;
     if (next.digest() != said) {
-        return totem::Unexpected{ImageError{ImageProblem::kDigest}};
+        return std::unexpected{ImageError{ImageProblem::kDigest}};
     }
     return next;
 }

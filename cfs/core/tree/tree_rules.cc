@@ -169,14 +169,14 @@ Outcome Tree::remove(const EntryRef& entry, Author author) {
 // What stands under a name that is to go, or why it may not.
 totem::Result<EntryRef, Errno> Tree::removable(Inode parent, std::string_view name) const {
     if (const Errno error = check_directory(parent); error != Errno::kOk) {
-        return totem::Unexpected{error};
+        return std::unexpected{error};
     }
     if (parent == kRootInode && is_view(name)) {
-        return totem::Unexpected{Errno::kAccess};
+        return std::unexpected{Errno::kAccess};
     }
     EntryRef entry = view_.child(parent, name);
     if (!entry) {
-        return totem::Unexpected{Errno::kNotFound};
+        return std::unexpected{Errno::kNotFound};
     }
     return entry;
 }

@@ -20,7 +20,6 @@ using file_history::kAfterAll;
 using file_history::Source;
 using file_history::StoredVersion;
 using file_history::Version;
-using totem::Unexpected;
 using Outcome = totem::Result<control::Reply, StoreError>;
 
 constexpr std::size_t kVersionBytes = 256;  // of a FileVersion's encoding without its texts
@@ -121,7 +120,7 @@ Outcome list(Database& database, const TreeView& tree, const control::Request& r
                          .count = kRowsPerPage});
     const auto current = unrecorded(database, tree, request.path);
     if (!ids || !current) {
-        return Unexpected{ids ? current.error() : ids.error()};
+        return std::unexpected{ids ? current.error() : ids.error()};
     }
     control::Reply reply{.next = ids->size() == kRowsPerPage ? ids->back() : 0};
     if (request.offset == 0 && *current && is_wanted(**current, request)) {
@@ -135,7 +134,7 @@ Outcome list(Database& database, const TreeView& tree, const control::Request& r
         }
         const auto previous = stored ? database.before((*stored)->version.path, id) : stored;
         if (!previous) {
-            return Unexpected{previous.error()};
+            return std::unexpected{previous.error()};
         }
         bytes += bytes_of(page.versions.emplace_back(listed(tree, **stored, *previous)));
         if (bytes >= control::kPageBytes) {
@@ -208,7 +207,7 @@ Outcome list_gaps(Database& database, const TreeView& tree, const control::Reque
     failed = failed ? failed : add_unrecorded(database, tree, request, gaps);
     const auto begins = database.begins(static_cast<std::uint64_t>(std::time(nullptr)));
     if (failed || !begins) {
-        return Unexpected{failed ? *failed : begins.error()};
+        return std::unexpected{failed ? *failed : begins.error()};
     }
     control::Reply reply;
     control::HistoryPage page{.begins = *begins};
@@ -241,7 +240,7 @@ Outcome read(Database& database, const TreeView& tree, const control::Request& r
         found = unrecorded(database, tree, request.path);
     }
     if (!found) {
-        return Unexpected{found.error()};
+        return std::unexpected{found.error()};
     }
     if (!*found || (*found)->version.number != request.version) {
         return control::Reply{"that version is not in the history"};
@@ -258,7 +257,7 @@ Outcome read(Database& database, const TreeView& tree, const control::Request& r
     }
     const auto content = database.content(version);
     if (!content) {
-        return Unexpected{content.error()};
+        return std::unexpected{content.error()};
     }
     content->read(request.offset, page);
     return reply;

@@ -15,7 +15,6 @@ using cfs::Batch;
 using cfs::StoreError;
 using cfs::StoreThread;
 using totem::Result;
-using totem::Unexpected;
 
 // A disk that hangs until it is let go, or fails.
 class TestStore final : public cfs::Store {
@@ -26,7 +25,7 @@ class TestStore final : public cfs::Store {
     Result<Committed, StoreError> commit(const Batch& batch) override {
         go_.wait();
         if (fails_) {
-            return Unexpected{StoreError{cfs::StoreErrorKind::kNoSpace, "full"}};
+            return std::unexpected{StoreError{cfs::StoreErrorKind::kNoSpace, "full"}};
         }
         return Committed{batch.adoption ? "backup" : ""};
     }

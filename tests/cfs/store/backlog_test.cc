@@ -88,7 +88,7 @@ struct BacklogTest : ::testing::Test {
     }
     void refuse() {
         committing.reset();
-        backlog->committed(now, totem::Unexpected{StoreError{StoreErrorKind::kNoSpace, "full"}});
+        backlog->committed(now, std::unexpected{StoreError{StoreErrorKind::kNoSpace, "full"}});
         pass({});
     }
     [[nodiscard]] bool reported() const { return report && report->has_value(); }

@@ -62,7 +62,7 @@ class MemoryDisk final : public Disk {
                     return aside;
                 }
             }
-            return totem::Unexpected{StoreError{StoreErrorKind::kFailed, "no such aside"}};
+            return std::unexpected{StoreError{StoreErrorKind::kFailed, "no such aside"}};
         }
         totem::Result<Committed, StoreError> drop_aside(std::uint64_t id) override {
             disk_.dropped_.push_back(id);

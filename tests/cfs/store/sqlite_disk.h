@@ -52,7 +52,7 @@ class SqliteDisk final : public Disk {
     Opened open() override {
         auto store = SqliteStore::open({data() + "/config.db", directory_.path() + "/backup"});
         if (!store) {
-            return totem::Unexpected{store.error()};
+            return std::unexpected{store.error()};
         }
         return {std::move(*store)};
     }
