@@ -1,8 +1,9 @@
 #include "health/journal.h"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
+
+#include "totem/core/parse_number.h"
 
 namespace health {
 
@@ -22,9 +23,9 @@ std::optional<Records> decode_records(std::string_view text) {
     if (!text.starts_with(kHeader) || end == std::string_view::npos) {
         return std::nullopt;
     }
-    std::uint32_t self = 0;
-    const auto result = std::from_chars(text.data() + kHeader.size(), text.data() + end, self);
-    if (result.ptr != text.data() + end || self == 0) {
+    const std::string_view digits = text.substr(kHeader.size(), end - kHeader.size());
+    const std::uint32_t self = totem::parse_number<std::uint32_t>(digits).value_or(0);
+    if (self == 0) {
         return std::nullopt;
     }
     Records records{NodeId{self}, decode(text.substr(end + 1))};

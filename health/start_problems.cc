@@ -2,6 +2,7 @@
 #include "health/checks.h"
 #include "health/daemon_report.h"
 #include "health/timeline.h"
+#include "totem/core/text.h"
 
 namespace health {
 
@@ -55,18 +56,19 @@ Finding cycle_finding(const Facts& facts, Cause cause) {
 
 // On a node with another port or multicast address, no frame of this one arrives.
 std::string ports_note(const Settings& running) {
-    std::string own;
+    std::vector<std::string> own;
     bool multicast = false;
     for (const auto& [name, value] : running) {
         multicast = multicast || name.starts_with("mcastaddr of ");
         if (name.starts_with("port of ") || name.starts_with("mcastaddr of ")) {
-            own.append(own.empty() ? "" : ", ").append(value).append(" as the ").append(name);
+            own.emplace_back(totem::text("{} as the {}", value, name));
         }
     }
-    return own.empty() ? ""
-                       : std::string("If totemd runs there, compare ") +
-                             (multicast ? "mcastport and mcastaddr" : "mcastport") +
-                             " in corosync.conf on both nodes. This node uses " + own + '.';
+    return own.empty()
+               ? ""
+               : std::string("If totemd runs there, compare ") +
+                     (multicast ? "mcastport and mcastaddr" : "mcastport") +
+                     " in corosync.conf on both nodes. This node uses " + totem::joined(own) + '.';
 }
 
 // A node that was heard since this daemon's start had the right port.

@@ -7,9 +7,9 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
-#include <boost/algorithm/string/join.hpp>
 #include <climits>
 
+#include "totem/core/text.h"
 #include "totemctl/engine/cfg.h"
 #include "totemctl/engine/map.h"
 #include "totemctl/link_text.h"
@@ -212,7 +212,7 @@ int show_addresses(const Cfg& cfg, const Wish& wish) {
         return complain("Could not get node address for nodeid " +
                         std::to_string(totem::raw(wish.node)));
     }
-    std::cout << (wish.json ? json_text(addresses) : boost::join(addresses, " ")) << '\n';
+    std::cout << (wish.json ? json_text(addresses) : totem::joined(addresses, " ")) << '\n';
     return kDone;
 }
 

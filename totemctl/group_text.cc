@@ -1,11 +1,8 @@
 #include "totemctl/group_text.h"
 
-#include <array>
-#include <cstdio>
 #include <nlohmann/json.hpp>
 
-#include <boost/algorithm/string/join.hpp>
-
+#include "totem/core/text.h"
 #include "totemctl/map_text.h"
 #include "totemctl/tools.h"
 
@@ -24,10 +21,8 @@ const std::vector<std::string>& addresses_of(const NodeAddresses& addresses, tot
 }
 
 std::string process_row(const GroupProcess& process, const NodeAddresses& addresses) {
-    std::array<char, 64> numbers{};
-    std::snprintf(numbers.data(), numbers.size(), "\t\t%10u\t%10u (", process.pid,
-                  totem::raw(process.node));
-    return numbers.data() + boost::join(addresses_of(addresses, process.node), " ") + ")\n";
+    return totem::text("\t\t{:10}\t{:10} ({})\n", process.pid, totem::raw(process.node),
+                       totem::joined(addresses_of(addresses, process.node), " "));
 }
 
 }  // namespace

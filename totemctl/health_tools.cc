@@ -5,8 +5,7 @@
 #include <iostream>
 #include <unistd.h>
 
-#include <boost/algorithm/string/join.hpp>
-
+#include "totem/core/text.h"
 #include "totem/host/boot.h"
 #include "totem/net/packet_seal.h"
 #include "totemctl/engine/map_keys.h"
@@ -171,7 +170,7 @@ int run_notify(Arguments& arguments) {
         std::cout << help << '\n';
         return kDone;
     }
-    const std::string verb = found == -1 ? boost::join(arguments.rest(), " ") : "";
+    const std::string verb = found == -1 ? totem::joined(arguments.rest(), " ") : "";
     if (verb != "on" && verb != "off" && verb != "status" && verb != "test" && verb != "run") {
         return misused(help);
     }

@@ -1,10 +1,10 @@
 #include "totemctl/link_text.h"
 
 #include <algorithm>
-#include <array>
-#include <cstdio>
 #include <nlohmann/json.hpp>
 #include <span>
+
+#include "totem/core/text.h"
 
 namespace totemctl {
 
@@ -100,10 +100,8 @@ std::string digits(const Links& links, std::size_t link) {
 std::string lines(const Links& links, std::size_t link) {
     std::string text;
     for (const auto& node : links.nodes) {
-        std::array<char, 32> id{};
-        std::snprintf(id.data(), id.size(), "\t\tnodeid: %10u:\t", node.nodeid);
         const bool connected = node.link_status[link].connected != 0;
-        text += id.data();
+        text += totem::text("\t\tnodeid: {:10}:\t", node.nodeid);
         text += is_self(links, node) ? "localhost" : connected ? "connected" : "disconnected";
         text += '\n' + detail_text(links, node, link, "\t\t\t");
     }

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <array>
 #include <concepts>
-#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <limits>
 #include <nlohmann/json.hpp>
 #include <span>
 #include <utility>
+
+#include "totem/core/text.h"
 
 namespace totemctl {
 
@@ -114,9 +115,7 @@ std::string escaped(std::string_view bytes) {
         } else if (byte >= ' ' && byte < '\x7f') {
             text += byte;
         } else {
-            std::array<char, 11> code{};
-            std::snprintf(code.data(), code.size(), "\\x%02X", static_cast<unsigned>(byte));
-            text += code.data();
+            text += totem::text("\\x{:02X}", static_cast<unsigned>(byte));
         }
     }
     return text;
@@ -145,9 +144,7 @@ nlohmann::ordered_json value_json(const MapValue& value) {
     std::string text = value.type == CMAP_VALUETYPE_STRING ? content(value) : "";
     if (value.type == CMAP_VALUETYPE_BINARY) {
         for (const std::byte byte : value.bytes) {
-            std::array<char, 3> digits{};
-            std::snprintf(digits.data(), digits.size(), "%02x", std::to_integer<unsigned>(byte));
-            text += digits.data();
+            text += totem::text("{:02x}", std::to_integer<unsigned>(byte));
         }
     }
     json["value"] = text;

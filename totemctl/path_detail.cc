@@ -1,10 +1,11 @@
 #include "totemctl/path_detail.h"
 
 #include <array>
-#include <cstdio>
 #include <cstring>
 #include <ctime>
 #include <utility>
+
+#include "totem/core/text.h"
 
 namespace totemctl {
 
@@ -80,9 +81,7 @@ std::string local_time(std::uint64_t unix_ms) {
 }
 
 std::string milliseconds_text(std::uint64_t microseconds) {
-    std::array<char, 32> text{};
-    std::snprintf(text.data(), text.size(), "%.2f ms", static_cast<double>(microseconds) / 1000);
-    return text.data();
+    return totem::text("{:.2f} ms", static_cast<double>(microseconds) / 1000);
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include "totem/config/examine.h"
 #include "totem/config/live_keys.h"
 #include "totem/core/setting_keys.h"
+#include "totem/core/text.h"
 
 namespace totem::daemon {
 
@@ -72,13 +73,13 @@ KeyChanges key_changes(const config::RunningConfig& from, const config::RunningC
 std::string changed_settings(const config::RunningConfig& file, const config::RunningConfig& now) {
     const bool timers = file.resolved.timers != now.resolved.timers;
     const bool votes = file.cluster.quorum != now.cluster.quorum;
-    std::string names;
+    std::vector<std::string> names;
     for (const auto& [name, value] : key_changes(file, now)) {
         if ((timers && name.starts_with("totem.")) || (votes && name.starts_with("quorum."))) {
-            names += (names.empty() ? "" : ", ") + name;
+            names.emplace_back(name);
         }
     }
-    return names;
+    return totem::joined(names);
 }
 
 }  // namespace

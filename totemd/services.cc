@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <cstring>
 #include <set>
@@ -11,6 +10,7 @@
 #include <utility>
 
 #include "totem/config/quorum_check.h"
+#include "totem/core/parse_number.h"
 #include "totem/group/capabilities.h"
 #include "totemd/map_settings.h"
 #include "totemd/service_names.h"
@@ -28,13 +28,10 @@ std::optional<std::uint32_t> id_behind(std::string_view key, std::string_view wo
     for (const std::string_view prefix :
          {std::string_view("uidgid."), std::string_view("uidgid.config.")}) {
         const std::string start = std::string(prefix) + std::string(word) + '.';
-        std::uint32_t id = 0;
-        const char* end = key.data() + key.size();
         if (!key.starts_with(start)) {
             continue;
         }
-        const auto [stop, error] = std::from_chars(key.data() + start.size(), end, id);
-        if (error == std::errc() && stop == end) {
+        if (const auto id = totem::parse_number<std::uint32_t>(key.substr(start.size()))) {
             return id;
         }
     }

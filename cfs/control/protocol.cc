@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace health {
 // NOLINTBEGIN: the library's macro
@@ -90,11 +91,9 @@ std::string name_of(const State& state, std::uint32_t node) {
 }
 
 std::string names_of(const State& state, const Nodes& nodes) {
-    std::string text;
-    for (const std::uint32_t node : nodes) {
-        text += (text.empty() ? "" : ", ") + totem::printable_text(name_of(state, node));
-    }
-    return text;
+    return totem::joined(nodes, ", ", [&](std::uint32_t node) {
+        return totem::printable_text(name_of(state, node));
+    });
 }
 
 }  // namespace cfs::control

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <cstdio>
 #include <filesystem>
 #include <optional>
@@ -13,6 +12,7 @@
 #include "cfs/core/tree/digest.h"
 #include "cfs/daemon/exit_codes.h"
 #include "totem/core/number_option.h"
+#include "totem/core/parse_number.h"
 #include "totem/host/facts.h"
 
 namespace cfs {
@@ -44,13 +44,6 @@ constexpr const char* kUsage =
     "  --ignore-pmxcfs   let cfsd start with its own files, although config.db has changed\n"
     "  --export-pmxcfs FILE  write cfsd's files as a database for pmxcfs\n";
 
-// 0: none.
-std::uint64_t number_of(const std::string& text) {
-    std::uint64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    return error == std::errc{} && end == text.data() + text.size() ? number : 0;
-}
-
 // A script's variable that is not set must not stand for the default.
 std::string named(const std::string& path) { return path.empty() ? "must not be empty" : ""; }
 
@@ -64,7 +57,7 @@ std::string valid_node_name(const std::string& name) {
 
 // Of what was put aside, or none after a line that says so.
 std::optional<std::uint64_t> aside_of(const char* option, const std::string& text) {
-    const std::uint64_t number = number_of(text);
+    const std::uint64_t number = totem::parse_number<std::uint64_t>(text).value_or(0);
     if (number == 0) {
         std::fprintf(stderr, "cfsd: %s wants a number that --asides shows\n%s", option, kUsage);
         return std::nullopt;

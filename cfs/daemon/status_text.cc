@@ -2,6 +2,8 @@
 
 #include <format>
 
+#include "totem/core/text.h"
+
 namespace cfs {
 
 namespace {
@@ -128,10 +130,8 @@ std::string writable(const Status& status, const Words& words) {
 }  // namespace
 
 std::string names(const std::vector<NodeId>& nodes, const Words& words) {
-    std::string text;
-    for (const NodeId node : nodes) {
-        text += (text.empty() ? "" : ", ") + words.name(node);
-    }
+    const std::string text =
+        totem::joined(nodes, ", ", [&](NodeId node) { return words.name(node); });
     return text.empty() ? "nobody" : text;
 }
 

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <variant>
+
+#include "totem/core/parse_number.h"
 
 namespace cfs {
 
@@ -39,9 +40,9 @@ bool take_limit(std::string_view line, Limits& limits) {
     return std::visit(
         [&](auto member) {
             auto& value = limits.*member;
-            const auto [end, error] =
-                std::from_chars(digits.data(), digits.data() + digits.size(), value);
-            return error == std::errc{} && end == digits.data() + digits.size();
+            const auto read = totem::parse_number<std::remove_cvref_t<decltype(value)>>(digits);
+            value = read.value_or(value);
+            return read.has_value();
         },
         limit->value);
 }

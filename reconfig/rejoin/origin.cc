@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 #include <span>
+
+#include "totem/core/parse_number.h"
 
 namespace reconfig::rejoin {
 
@@ -33,11 +34,11 @@ bool take_line(std::string_view& text, std::string_view word, std::span<std::uin
             return false;
         }
         rest.remove_prefix(1);
-        const auto [end, error] = std::from_chars(rest.begin(), rest.end(), number);
-        if (error != std::errc()) {
+        const auto taken = totem::take_number<std::uint64_t>(rest);
+        if (!taken) {
             return false;
         }
-        rest = {end, rest.end()};
+        number = *taken;
     }
     if (!rest.starts_with('\n')) {
         return false;

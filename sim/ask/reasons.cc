@@ -8,6 +8,7 @@
 
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -100,13 +101,12 @@ std::string faults_sentence(const Reason& reason, const TimeZero& zero) {
     if (reason.faults.empty()) {
         return "No fault was active, so the cause lies in the links, the hardware or the load.";
     }
-    std::string text;
-    for (const ReasonFault& fault : reason.faults) {
-        text += (text.empty() ? "" : "; ") + fault_text(fault, reason.until, zero);
-    }
     return (reason.faults_were_over ? "No fault was active. The last one before: "
                                     : "Active faults: ") +
-           text + '.';
+           totem::joined(
+               reason.faults, "; ",
+               [&](const ReasonFault& fault) { return fault_text(fault, reason.until, zero); }) +
+           '.';
 }
 
 report::Section gap_section(const Cluster& cluster, std::uint32_t node, const Reason& reason,

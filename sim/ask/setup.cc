@@ -1,18 +1,17 @@
 #include "sim/ask/setup.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <limits>
 #include <sstream>
 #include <system_error>
 #include <utility>
 
-#include <boost/algorithm/string/join.hpp>
-
 #include "sim/ask/device.h"
 #include "sim/ask/preflight.h"
 #include "sim/scenario/toml_table.h"
+#include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -86,10 +85,8 @@ std::optional<std::string> spread_over_sites(Cluster& cluster, std::size_t sites
 }
 
 std::optional<std::string> assign_sites(Cluster& cluster, const std::string& text) {
-    std::size_t count = 0;
-    const char* end = text.data() + text.size();
-    if (std::from_chars(text.data(), end, count).ptr == end) {
-        return spread_over_sites(cluster, count);
+    if (text.find_first_not_of("0123456789") == std::string::npos) {
+        return spread_over_sites(cluster, totem::parse_number<std::size_t>(text).value_or(0));
     }
     std::vector<std::string> names;
     std::vector<std::string> groups;
@@ -262,7 +259,7 @@ totem::Result<Split> parse_split(const Cluster& cluster, const std::string& text
         const std::size_t found = names_nodes ? 0 : std::erase(words, kDeviceWord);
         device_sides.insert(device_sides.end(), found, words.empty() ? text.size() : side);
         if (!words.empty()) {
-            rest += (side++ == 0 ? "" : "/") + boost::algorithm::join(words, ",");
+            rest += (side++ == 0 ? "" : "/") + totem::joined(words, ",");
         }
     }
     if (!device_sides.empty() && cluster.quorum.device.model.empty()) {

@@ -8,6 +8,7 @@
 
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -114,14 +115,14 @@ void WatchdogReport::compare_seeds(const std::vector<WatchdogReport>& runs,
         peer_resets += run.peer_reset_nodes().empty() ? 0U : 1U;
     }
     if (seeds.size() > 1) {
-        std::string text;
+        std::vector<std::string> text;
         for (const auto& [nodes, count] : seeds) {
-            text.append(text.empty() ? "" : "; ")
-                .append(nodes.empty() ? "no node" : runs.front().cluster_.describe(nodes))
-                .append(" with " + counted(count, "seed"));
+            text.emplace_back((nodes.empty() ? "no node" : runs.front().cluster_.describe(nodes)) +
+                              " with " + counted(count, "seed"));
         }
         // The verdict may so far be about a seed without a reset.
-        add_ha_verdict({"The verdict differs between seeds. On Quorate, HA resets " + text + '.'},
+        add_ha_verdict({"The verdict differs between seeds. On Quorate, HA resets " +
+                        totem::joined(text, "; ") + '.'},
                        answer.grade == report::Grade::kGood, answer);
         answer.grade = std::max(answer.grade, report::Grade::kWarning);
     }

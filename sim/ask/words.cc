@@ -6,6 +6,7 @@
 
 #include "sim/ask/setup.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -136,11 +137,7 @@ std::string names_of(const Cluster& cluster, const NodeList& nodes) {
     if (nodes.size() > kNamesMax) {
         return "nodes " + ids_of(cluster, nodes);
     }
-    std::string text;
-    for (const std::uint32_t node : nodes) {
-        text += (text.empty() ? "" : ", ") + cluster.nodes[node].name;
-    }
-    return text;
+    return totem::joined(nodes, ", ", [&](std::uint32_t node) { return cluster.nodes[node].name; });
 }
 
 std::string side_name(const Cluster& cluster, const NodeList& nodes) {

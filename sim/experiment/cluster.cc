@@ -1,7 +1,6 @@
 #include "sim/experiment/cluster.h"
 
 #include <algorithm>
-#include <charconv>
 #include <numeric>
 #include <optional>
 #include <string_view>
@@ -12,19 +11,14 @@
 #include "totem/config/address.h"
 #include "totem/config/load.h"
 #include "totem/config/quorum_check.h"
+#include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
 namespace {
 
 namespace config = totem::config;
-
-std::optional<std::uint32_t> whole_number(std::string_view text) {
-    std::uint32_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    return error == std::errc() && end == text.data() + text.size() ? std::optional(number)
-                                                                    : std::nullopt;
-}
 
 // As totemd derives it; 0 where that takes the resolver.
 std::uint32_t id_in_config(const config::NodeConfig& node, const config::TotemConfig& totem) {
@@ -65,8 +59,10 @@ NodeList nodes_where(const Cluster& cluster, const Matches& matches) {
 // "3" or "3-5", where both ends are nodes.
 NodeList nodes_by_id(const Cluster& cluster, std::string_view word) {
     const std::size_t dash = word.find('-');
-    const auto first = whole_number(word.substr(0, dash));
-    const auto last = dash == std::string_view::npos ? first : whole_number(word.substr(dash + 1));
+    const auto first = totem::parse_number<std::uint32_t>(word.substr(0, dash));
+    const auto last = dash == std::string_view::npos
+                          ? first
+                          : totem::parse_number<std::uint32_t>(word.substr(dash + 1));
     const auto exists = [&cluster](std::optional<std::uint32_t> id) {
         return id && std::ranges::count(cluster.nodes, *id, &ClusterNode::id) != 0;
     };
@@ -91,9 +87,7 @@ std::string known_names(const Cluster& cluster) {
         }
     }
     nodes += cluster.nodes.size() > kNamedMax ? ", ..." : "";
-    for (std::size_t index = 0; index < sites.size(); ++index) {
-        nodes += (index == 0 ? "; the sites are " : ", ") + sites[index];
-    }
+    nodes += sites.empty() ? "" : "; the sites are " + totem::joined(sites);
     return "the nodes are " + nodes;
 }
 
@@ -175,7 +169,8 @@ std::optional<std::string> read_device_net(const config::ClusterConfig& file, De
             !device.ffsplit || (key->text != "off" && key->text != "no" && key->text != "0");
     }
     if (const config::Key* const key = file.find("quorum.device.net.tie_breaker")) {
-        if (key->text != "lowest" && key->text != "highest" && !whole_number(key->text)) {
+        if (key->text != "lowest" && key->text != "highest" &&
+            !totem::parse_number<std::uint32_t>(key->text)) {
             return file.file + ":" + std::to_string(key->line) +
                    ": tie_breaker must be lowest, highest or a node id";
         }

@@ -12,6 +12,7 @@
 #include "sim/scenario/units.h"
 #include "totem/config/knet.h"
 #include "totem/config/quorum_check.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -271,14 +272,13 @@ std::optional<std::uint32_t> read_network(const TomlTable& table, const Cluster&
     if (value == nullptr) {
         return std::nullopt;
     }
-    std::string numbers;
     for (std::uint32_t place = 0; place < cluster.networks.size(); ++place) {
         if (value->type == TomlValue::Type::kInteger && value->integer == cluster.networks[place]) {
             return place;
         }
-        numbers += (place == 0 ? "" : ", ") + std::to_string(cluster.networks[place]);
     }
-    table.fail(*value, "must be one of the cluster's link numbers: " + numbers);
+    table.fail(*value,
+               "must be one of the cluster's link numbers: " + totem::joined(cluster.networks));
     return std::nullopt;
 }
 

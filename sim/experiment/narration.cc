@@ -1,12 +1,11 @@
 #include "sim/experiment/narration.h"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
-#include <cstdio>
 #include <map>
 
 #include "sim/experiment/setup.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -97,9 +96,7 @@ std::vector<Happening> grouped(const std::vector<Happening>& all) {
 }
 
 std::string log_line(Duration at, const std::string& sentence) {
-    std::array<char, 32> time{};
-    std::snprintf(time.data(), time.size(), "%8.3f s  ", std::chrono::duration<double>(at).count());
-    return time.data() + sentence;
+    return totem::text("{:8.3f} s  {}", std::chrono::duration<double>(at).count(), sentence);
 }
 
 }  // namespace

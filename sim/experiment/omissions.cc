@@ -6,6 +6,7 @@
 
 #include "sim/scenario/units.h"
 #include "totem/config/quorum_check.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -90,14 +91,14 @@ std::vector<std::string> omissions(const config::LoadResult& loaded) {
         notes.emplace_back("The file names no quorum provider; votequorum is simulated.");
     }
     std::ranges::copy(device_notes(file), std::back_inserter(notes));
-    std::string ignored;
+    std::vector<std::string> ignored;
     for (const config::Key& key : file.keys) {
         if (key.line != 0 && std::ranges::count(told, key.line) == 0 && is_left_out(key, file)) {
-            ignored.append(ignored.empty() ? "" : ", ").append(key.name);
+            ignored.emplace_back(key.name);
         }
     }
     if (!ignored.empty()) {
-        notes.push_back("Ignored by the simulator: " + ignored + '.');
+        notes.push_back("Ignored by the simulator: " + totem::joined(ignored) + '.');
     }
     return notes;
 }

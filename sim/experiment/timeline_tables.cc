@@ -9,6 +9,7 @@
 #include "sim/experiment/cluster_tables.h"
 #include "sim/experiment/setup.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -69,10 +70,7 @@ constexpr std::array<ExpectationForm, 9> kExpectationForms = {{
 template <typename Form, std::size_t Count>
 const Form* read_form(const TomlTable& table, std::string_view key,
                       const std::array<Form, Count>& forms) {
-    std::string names;
-    for (const Form& form : forms) {
-        names.append(names.empty() ? "" : ", ").append(form.name);
-    }
+    const std::string names = totem::joined(forms, ", ", &Form::name);
     table.require(key, '"' + std::string(forms.front().name) + '"');
     const std::string name = table.choice(key, names).value_or("");
     const auto* const found = std::ranges::find(forms, name, &Form::name);

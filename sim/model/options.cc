@@ -14,6 +14,7 @@
 #include "sim/model/random.h"
 #include "sim/model/single_faults.h"
 #include "sim/model/sleep_faults.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -159,13 +160,7 @@ void scale_for_large_cluster(Options& options, Duration settle) {
 
 bool profile_exists(std::string_view name) noexcept { return find_profile(name) != nullptr; }
 
-std::string profile_names() {
-    std::string names;
-    for (const Profile& profile : kProfiles) {
-        names += (names.empty() ? "" : ", ") + std::string(profile.name);
-    }
-    return names;
-}
+std::string profile_names() { return totem::joined(kProfiles, ", ", &Profile::name); }
 
 // The second consensus timeout is for timers that are apart: who still gathers with those that it
 // could not hear before excludes them once more after the heal.

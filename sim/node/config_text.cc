@@ -1,10 +1,10 @@
 #include "sim/node/config_text.h"
 
-#include <charconv>
 #include <string_view>
 
 #include "totem/config/load.h"
 #include "totem/core/check.h"
+#include "totem/core/parse_number.h"
 
 namespace sim {
 
@@ -59,7 +59,7 @@ ClusterConfig config_in(const std::string& text, const Options& options) {
     config.device_votes = config.device_removed ? 0 : config.device_votes;
     if (text.starts_with(kEditMark)) {
         const std::string_view rest = std::string_view(text).substr(kEditMark.size());
-        std::from_chars(rest.begin(), rest.end(), config.edit);
+        config.edit = totem::leading_number<decltype(config.edit)>(rest).value_or(config.edit);
     }
     return config;
 }

@@ -8,6 +8,7 @@
 #include "sim/model/knet_options.h"
 #include "sim/scenario/profile_list.h"
 #include "sim/scenario/promises.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -33,11 +34,7 @@ std::string amount(std::uint64_t count, const std::string& noun) {
 }
 
 std::string alternatives(const std::set<std::string>& words) {
-    std::string text;
-    for (const std::string& word : words) {
-        text += (text.empty() ? "" : " or ") + word;
-    }
-    return text;
+    return totem::joined(words, " or ");
 }
 
 }  // namespace
@@ -121,14 +118,13 @@ std::string RunSummary::faults_text() const {
         lead.resize(std::max(lead.size(), kLeadWidth), ' ');
         text += hanging(lead, example);
     };
-    std::string refused;
+    std::vector<std::string> refused;
     for (const auto& [name, kind] : all_.faults) {
         if (kind.count != 0) {
             add(kind.count, name, kind.example);
         }
         if (kind.refused != 0) {
-            refused.append(refused.empty() ? "" : ", ").append(std::to_string(kind.refused));
-            refused.append(" ").append(name);
+            refused.emplace_back(totem::text("{} {}", kind.refused, name));
         }
     }
     if (files_.power_cuts > 0) {
@@ -137,7 +133,8 @@ std::string RunSummary::faults_text() const {
         text += "  None.\n";
     }
     if (!refused.empty()) {
-        text += hanging("  ", "Refused or given up, and so not played: " + refused + '.');
+        text += hanging("  ",
+                        "Refused or given up, and so not played: " + totem::joined(refused) + '.');
     }
     return text + hanging("  ", "The profile is " + profile + ": " +
                                     std::string(profile_summary(profile)) + '.');

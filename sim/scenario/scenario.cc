@@ -18,6 +18,7 @@
 #include "sim/scenario/seed_file_faults.h"
 #include "sim/scenario/toml_table.h"
 #include "sim/trace/record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -140,10 +141,7 @@ void read_quorum(const TomlTable& table, Options& options) {
     options.two_node = options.wait_for_all = false;
     options.quorum = {};
     options.quorum.device_upkeep = false;
-    std::string known;
-    for (const QuorumKey& key : kQuorumKeys) {
-        known.append(known.empty() ? "" : ", ").append(key.name);
-    }
+    const std::string known = totem::joined(kQuorumKeys, ", ", &QuorumKey::name);
     table.allow(known);
     for (const QuorumKey& key : kQuorumKeys) {
         const TomlValue* const value = table.find(key.name);
@@ -165,11 +163,8 @@ std::string format_tie_breaker(const votequorum::TieBreaker& tie_breaker) {
     if (tie_breaker.kind != Kind::kList) {
         return tie_breaker.kind == Kind::kLowest ? "\"lowest\"" : "\"highest\"";
     }
-    std::string ids;
-    for (const NodeId id : tie_breaker.list) {
-        ids += (ids.empty() ? "" : ", ") + std::to_string(totem::raw(id));
-    }
-    return "[" + ids + "]";
+    return "[" + totem::joined(tie_breaker.list, ", ", [](NodeId id) { return totem::raw(id); }) +
+           "]";
 }
 
 std::string format_quorum(const Options& options) {
@@ -218,10 +213,7 @@ void read_priorities(const TomlTable& table, Networks& networks) {
 }
 
 std::string format_priorities(const Networks& networks) {
-    std::string list;
-    for (std::uint32_t network = 0; network < networks.count; ++network) {
-        list += (network == 0 ? "" : ", ") + std::to_string(networks.priorities.at(network));
-    }
+    const std::string list = totem::joined(networks.priorities | std::views::take(networks.count));
     return networks.priorities == Networks{}.priorities ? "" : "priorities = [" + list + "]\n";
 }
 

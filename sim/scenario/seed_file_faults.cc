@@ -9,6 +9,7 @@
 
 #include "sim/model/profile.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -225,14 +226,14 @@ NodeMask read_nodes(const TomlTable& table, std::string_view key, std::uint32_t 
 Fault read_fault(const TomlTable& table, std::uint32_t nodes, const Options& options) {
     const std::uint32_t networks = options.networks.count;
     Schedule all;
-    std::string names;
+    std::vector<std::string> names;
     for (const FaultKind& kind : fault_kinds()) {
         all.push_back({.kind = kind});
-        names.append(names.empty() ? "" : ", ").append(all.back().name());
+        names.emplace_back(all.back().name());
     }
     table.require("kind", "\"cut\"");
-    const auto found =
-        std::ranges::find(all, table.choice("kind", names).value_or(""), &Fault::name);
+    const auto found = std::ranges::find(
+        all, table.choice("kind", totem::joined(names)).value_or(""), &Fault::name);
     if (found == all.end()) {
         return {};
     }

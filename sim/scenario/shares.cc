@@ -1,10 +1,11 @@
 #include "sim/scenario/shares.h"
 
-#include <charconv>
 #include <optional>
 #include <sstream>
 
 #include "sim/checkers/property_names.h"
+#include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -36,11 +37,8 @@ std::string command_text(std::string_view name, const CommandCount& count) {
 }
 
 std::string unknown_floor_text(const std::string& name) {
-    std::string text = "there is no property " + name + ", and the commands are";
-    for (const std::string_view command : command_names()) {
-        text.append(command == command_names().front() ? " " : ", ").append(command);
-    }
-    return text;
+    return totem::text("there is no property {}, and the commands are {}", name,
+                       totem::joined(command_names()));
 }
 
 std::string below_text(std::uint32_t percent) {
@@ -83,10 +81,9 @@ totem::Result<Floors> parse_floors(std::string_view text) {
         if (floors.contains(property)) {
             return std::unexpected<std::string>{property + " may have only one floor"};
         }
-        const char* const end = item.data() + item.size();
-        const auto read = std::from_chars(sign == std::string::npos ? end : item.data() + sign + 1,
-                                          end, floors[property]);
-        if (read.ec != std::errc{} || read.ptr != end || floors[property] > 100) {
+        const std::string share = sign == std::string::npos ? "" : item.substr(sign + 1);
+        floors[property] = totem::parse_number<std::uint32_t>(share).value_or(UINT32_MAX);
+        if (floors[property] > 100) {
             return std::unexpected<std::string>{
                 "must be properties or commands with a percentage from 0 to 100, as in "
                 "Q17=60,S3=85"};

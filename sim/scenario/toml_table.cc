@@ -11,6 +11,7 @@
 #include <toml++/toml.h>
 
 #include "totem/config/encoding.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -62,10 +63,7 @@ std::string shown(const TomlValue& value) {
     constexpr std::size_t kShownMax = 60;
     std::string out = value.type == ValueType::kString ? '"' + value.text + '"' : value.text;
     if (value.type == ValueType::kArray) {
-        for (const TomlValue& item : value.items) {
-            out += (out.empty() ? "" : ", ") + shown(item);
-        }
-        out = '[' + out + ']';
+        out = '[' + totem::joined(value.items, ", ", shown) + ']';
     }
     if (out.empty()) {
         return value.type == ValueType::kTable ? "{...}" : "...";

@@ -1,14 +1,14 @@
 #include "sim/scenario/units.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <chrono>
 #include <cmath>
-#include <cstdio>
 #include <initializer_list>
 
 #include "totem/config/encoding.h"
+#include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -28,13 +28,11 @@ struct Quantity {
 
 totem::Result<double> parse_quantity(std::string_view text, const Quantity& quantity) {
     text = totem::config::trim(text);
-    double number = 0;
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, number, std::chars_format::fixed);
-    const std::string_view name = totem::config::trim({stop, static_cast<std::size_t>(end - stop)});
+    const double number = totem::take_number<double>(text, std::chars_format::fixed).value_or(NAN);
+    const std::string_view name = totem::config::trim(text);
     const auto* const unit = std::ranges::find(quantity.units, name, &Unit::name);
     const bool zero = number == 0 && name.empty();
-    if (error != std::errc() || !std::isfinite(number) || (unit == quantity.units.end() && !zero)) {
+    if (!std::isfinite(number) || (unit == quantity.units.end() && !zero)) {
         return std::unexpected{std::string(quantity.needs)};
     }
     const double value = zero ? 0 : number * unit->factor;
@@ -56,9 +54,7 @@ totem::Result<T> parse_whole(std::string_view text, const Quantity& quantity) {
 
 // Three digits, or all of a larger number; no zeros at the end of a fraction.
 std::string three_digits(double value) {
-    std::array<char, 32> text{};
-    std::snprintf(text.data(), text.size(), value >= 100 ? "%.0f" : "%.3g", value);
-    return text.data();
+    return value >= 100 ? totem::text("{:.0f}", value) : totem::text("{:.3g}", value);
 }
 
 // In the largest of the ascending `units` that gives a number of 1 or more.

@@ -2,6 +2,8 @@
 
 #include <chrono>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 bool Findings::applies(const char* property, const char* excuse) {
@@ -41,13 +43,13 @@ std::string text(Duration duration) {
 }
 
 std::string members_text(NodeMask members) {
-    std::string list;
+    std::vector<std::string> list;
     for (std::uint32_t node = 0; node < kNodesMax; ++node) {
         if ((members & mask_of(node)) != 0) {
-            list += (list.empty() ? "" : ",") + std::to_string(node + 1);
+            list.emplace_back(std::to_string(node + 1));
         }
     }
-    return "(" + list + ")";
+    return "(" + totem::joined(list, ",") + ")";
 }
 
 }  // namespace sim

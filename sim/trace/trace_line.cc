@@ -2,11 +2,11 @@
 
 #include <array>
 #include <chrono>
-#include <cstdio>
 #include <string_view>
 
 #include "cfs/core/replica/replica.h"
 #include "sim/trace/checker.h"
+#include "totem/core/text.h"
 #include "totem/link/path.h"
 
 namespace sim {
@@ -67,10 +67,8 @@ std::string field_text(const TraceLine& line, std::string_view field) {
 }  // namespace
 
 std::string format(Instant at, const std::string& sentence) {
-    std::array<char, 32> time{};
-    std::snprintf(time.data(), time.size(), "%11.6f s  ",
-                  std::chrono::duration<double>(at.time_since_epoch()).count());
-    return time.data() + sentence;
+    const std::chrono::duration<double> seconds = at.time_since_epoch();
+    return totem::text("{:11.6f} s  {}", seconds.count(), sentence);
 }
 
 std::string format(const TraceLine& line) {

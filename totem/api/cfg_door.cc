@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace totem::ipc {
 
 namespace {
@@ -231,13 +233,14 @@ ClientMessage CfgDoor::ringstatus(ConnectionId connection, FramePool& pool) cons
     for (std::size_t i = 0; i < count; ++i) {
         const std::string name =
             std::to_string(static_cast<unsigned>(local[i].link)) + " " + local[i].text;
-        std::string broken;
+        std::vector<std::string> broken;
         for (const link::PathStatus& path : all) {
             if (path.link == local[i].link && is_broken(path) && service_.is_member(path.peer)) {
-                broken += (broken.empty() ? "" : ", ") + std::to_string(raw(path.peer));
+                broken.emplace_back(std::to_string(raw(path.peer)));
             }
         }
-        std::string status = broken.empty() ? "OK" : "FAULTY: no path to node " + broken;
+        std::string status =
+            broken.empty() ? "OK" : "FAULTY: no path to node " + totem::joined(broken);
         if (uses_knet()) {
             status = knet_link_text(local[i].link);
         }

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <ranges>
 #include <string_view>
 
+#include "totem/core/parse_number.h"
 #include "totem/core/quoting.h"
 
 namespace totem::config {
@@ -41,9 +41,8 @@ constexpr auto kDeviceOptions = std::to_array<DeviceOption>({
 
 bool is_device_number(std::string_view text, std::uint64_t max) {
     text.remove_prefix(text.starts_with('+') ? 1 : 0);
-    std::uint64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    return error == std::errc{} && end == text.data() + text.size() && number >= 1 && number <= max;
+    const std::uint64_t number = totem::parse_number<std::uint64_t>(text).value_or(0);
+    return number >= 1 && number <= max;
 }
 
 bool device_accepts(const DeviceOption& option, std::string_view value) {

@@ -6,10 +6,9 @@
 #include <string_view>
 #include <vector>
 
-#include <boost/algorithm/string/join.hpp>
-
 #include "totem/config/knet.h"
 #include "totem/config/schema.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -95,7 +94,7 @@ struct Guess {
 };
 
 Guess by_options_of_2(const std::vector<std::string>& names) {
-    return {true, "the file has options of corosync 2 (" + boost::join(names, ", ") + ')',
+    return {true, "the file has options of corosync 2 (" + totem::joined(names) + ')',
             History::kCorosync2};
 }
 
@@ -115,7 +114,7 @@ Guess guess_transport(const Traits& traits, History history) {
     }
     if (!traits.corosync3.empty()) {
         return {false,
-                "the file has options of corosync 3 (" + boost::join(traits.corosync3, ", ") + ')',
+                "the file has options of corosync 3 (" + totem::joined(traits.corosync3) + ')',
                 History::kCorosync3};
     }
     if (traits.corosync2.empty() && traits.not_knet.empty()) {
@@ -134,7 +133,7 @@ Guess guess_secauth(const Traits& traits, History history) {
     }
     if (only_3 || (!traits.corosync3.empty() && !traits.several_networks)) {
         return {false,
-                "the file has options of corosync 3 (" + boost::join(traits.corosync3, ", ") + ')',
+                "the file has options of corosync 3 (" + totem::joined(traits.corosync3) + ')',
                 History::kNone};
     }
     if (traits.corosync2.empty()) {
@@ -235,23 +234,25 @@ bool Reading::missing_secauth() {
 }
 
 void Reading::warn_of_crypto(const Key* secauth, bool sealed) {
-    std::string given;
+    std::vector<std::string> given;
     std::uint32_t line = 0;
     for (const std::string name : {"crypto_cipher", "crypto_hash"}) {
         if (const auto* key = flat_.find("totem." + name)) {
-            given.append(given.empty() ? "" : " with ").append(name + " '" + key->text + '\'');
+            given.emplace_back(name + " '" + key->text + '\'');
             line = line == 0 ? key->line : line;
         }
     }
     if (secauth != nullptr && (secauth->text == "on") != sealed) {
-        report_.warning(secauth->line, "'secauth: " + secauth->text + "' contradicts " + given +
+        report_.warning(secauth->line, "'secauth: " + secauth->text + "' contradicts " +
+                                           totem::joined(given, " with ") +
                                            ". totemd seals frames, as with 'secauth: on'. Remove "
                                            "the lines that do not apply");
     } else {
-        report_.warning(line, given + (sealed ? " is taken as 'secauth: on': totemd seals whole "
-                                                "frames with its own authenticated cipher "
-                                                "(libsodium)"
-                                              : " is taken as 'secauth: off'"));
+        report_.warning(line, totem::joined(given, " with ") +
+                                  (sealed ? " is taken as 'secauth: on': totemd seals whole "
+                                            "frames with its own authenticated cipher "
+                                            "(libsodium)"
+                                          : " is taken as 'secauth: off'"));
     }
 }
 
@@ -299,8 +300,8 @@ void Reading::decide() {
         read_udp();
     }
     if (usable && !lines_.empty()) {
-        totem_.assumption = "assuming " + boost::join(lines_, ", ") + " because " + reason_ +
-                            ". Add " + (lines_.size() == 1 ? "this line" : "these lines") +
+        totem_.assumption = "assuming " + totem::joined(lines_) + " because " + reason_ + ". Add " +
+                            (lines_.size() == 1 ? "this line" : "these lines") +
                             " to section totem to settle it";
     }
 }

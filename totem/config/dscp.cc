@@ -1,6 +1,6 @@
 #include "totem/config/dscp.h"
 
-#include <charconv>
+#include "totem/core/parse_number.h"
 
 namespace totem::config {
 
@@ -8,12 +8,11 @@ namespace {
 
 std::optional<std::uint8_t> number_in(std::string_view text, int base, unsigned least,
                                       unsigned most) {
-    unsigned value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-    if (error != std::errc() || end != text.data() + text.size() || value < least || value > most) {
+    const auto value = totem::parse_number<unsigned>(text, base);
+    if (!value || *value < least || *value > most) {
         return std::nullopt;
     }
-    return static_cast<std::uint8_t>(value);
+    return static_cast<std::uint8_t>(*value);
 }
 
 }  // namespace

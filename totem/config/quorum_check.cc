@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "totem/config/device_check.h"
+#include "totem/core/parse_number.h"
 #include "totem/core/votes.h"
 
 namespace totem::config {
@@ -56,17 +56,13 @@ bool needs_wait_for_all(const ClusterConfig& config) {
 // The ids up to the first word that is none, as corosync reads them.
 std::vector<NodeId> leading_ids(std::string_view text) {
     std::vector<NodeId> ids;
-    const char* at = text.data();
-    const char* const end = at + text.size();
-    while (true) {
-        at = std::find_if(at, end, [](char c) { return c != ' ' && c != '\t'; });
-        std::uint32_t id = 0;
-        const auto [stop, error] = std::from_chars(at, end, id);
-        if (error != std::errc() || id == 0) {
+    for (std::string_view rest = text;;) {
+        rest.remove_prefix(std::min(rest.find_first_not_of(" \t"), rest.size()));
+        const std::uint32_t id = take_number<std::uint32_t>(rest).value_or(0);
+        if (id == 0) {
             return ids;
         }
         ids.push_back(NodeId{id});
-        at = stop;
     }
 }
 

@@ -1,13 +1,14 @@
 #include "totem/ipc/stale_buffers.h"
 
 #include <cerrno>
-#include <charconv>
 #include <csignal>
 #include <fcntl.h>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
 #include <unistd.h>
+
+#include "totem/core/parse_number.h"
 
 namespace totem::ipc {
 
@@ -18,8 +19,7 @@ bool is_of_dead_server(std::string_view name) {
     constexpr std::string_view kPrefix = "qb-";
     pid_t server = 0;
     if (name.starts_with(kPrefix)) {
-        name.remove_prefix(kPrefix.size());
-        std::from_chars(name.begin(), name.end(), server);
+        server = leading_number<pid_t>(name.substr(kPrefix.size())).value_or(0);
     }
     return server > 0 && ::kill(server, 0) != 0 && errno == ESRCH;
 }

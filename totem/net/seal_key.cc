@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -12,6 +11,7 @@
 #include <sodium.h>
 
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 #include "totem/net/file_descriptor.h"
 
 namespace totem::net {
@@ -87,9 +87,7 @@ void hash(std::span<const std::byte> key, std::span<const std::span<const std::b
 constexpr mode_t kOthersAccess = S_IRWXG | S_IRWXO;
 
 std::string access_text(const struct stat& status) {
-    std::array<char, 8> mode{};
-    std::snprintf(mode.data(), mode.size(), "%04o", status.st_mode & 07777U);
-    return std::string("accessible by group or others (mode ") + mode.data() + ')';
+    return totem::text("accessible by group or others (mode {:04o})", status.st_mode & 07777U);
 }
 
 std::string foreign_owner(const std::string& path, const struct stat& status) {

@@ -25,6 +25,7 @@
 #include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
+#include "totem/core/text.h"
 #include "totem/net/file_descriptor.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/log_routes.h"
@@ -50,13 +51,13 @@ std::string time_text(std::chrono::system_clock::time_point when, config::LogTim
     std::tm parts{};
     ::localtime_r(&seconds, &parts);
     std::array<char, 64> text{};
-    std::size_t size = std::strftime(text.data(), text.size(), "%b %d %H:%M:%S", &parts);
+    std::string stamp(text.data(),
+                      std::strftime(text.data(), text.size(), "%b %d %H:%M:%S", &parts));
     if (kind == config::LogTimestamp::kHires) {
         const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(since).count() % 1000;
-        size += static_cast<std::size_t>(
-            std::snprintf(text.data() + size, text.size() - size, ".%03d", static_cast<int>(ms)));
+        stamp += totem::text(".{:03}", ms);
     }
-    return {text.data(), size};
+    return stamp;
 }
 
 // Whether stderr goes to systemd's journal, which knows the time and takes the severity from "<3>".

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <ctime>
 #include <string_view>
 #include <utility>
 
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace totemctl {
 
@@ -28,9 +28,7 @@ std::string id_text(totem::NodeId id, const Columns& columns) {
     if (!columns.hexadecimal) {
         return std::to_string(totem::raw(id));
     }
-    std::array<char, 11> text{};
-    std::snprintf(text.data(), text.size(), "0x%08x", totem::raw(id));
-    return text.data();
+    return totem::text("0x{:08x}", totem::raw(id));
 }
 
 std::string device_text(std::uint32_t flags) {
@@ -77,10 +75,7 @@ std::vector<Row> rows_of(const View& view, const Columns& columns, const HostNam
 }  // namespace
 
 std::string ring_text(const totem::RingId& ring) {
-    std::array<char, 32> text{};
-    std::snprintf(text.data(), text.size(), "%x.%llx", totem::raw(ring.representative),
-                  static_cast<unsigned long long>(ring.seq));
-    return text.data();
+    return totem::text("{:x}.{:x}", totem::raw(ring.representative), ring.seq);
 }
 
 std::vector<std::string> flag_words(std::uint32_t flags) {

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 
 #include "health/daemon_report.h"
 #include "totem/config/load.h"
 #include "totem/config/misplaced.h"
 #include "totem/config/quorum_check.h"
+#include "totem/core/parse_number.h"
 #include "totem/core/setting_keys.h"
 #include "totem/host/boot.h"
 #include "totem/host/config_file.h"
@@ -42,10 +42,7 @@ std::string key_text(const Keys& keys, const std::string& key) {
 }
 
 std::int64_t key_number(const Keys& keys, const std::string& key) {
-    const std::string text = key_text(keys, key);
-    std::uint64_t number = 0;
-    std::from_chars(text.data(), text.data() + text.size(), number);
-    return bounded(number);
+    return bounded(totem::leading_number<std::uint64_t>(key_text(keys, key)).value_or(0));
 }
 
 ::health::Nodes node_ids(const cfs::control::Nodes& numbers) {

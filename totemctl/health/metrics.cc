@@ -10,6 +10,7 @@
 #include "cfs/core/status/utf8.h"
 #include "health/checks.h"
 #include "health/timeline.h"
+#include "totem/core/parse_number.h"
 #include "totem/host/durable_file.h"
 
 namespace totemctl::health {
@@ -112,9 +113,8 @@ void add_ring_counters(const Keys& statistics, Exposition& out) {
         const auto found = statistics.find("stats.srp." + std::string(key));
         const std::string_view text =
             found == statistics.end() ? std::string_view() : found->second;
-        std::uint64_t value = 0;
-        if (std::from_chars(text.data(), text.data() + text.size(), value).ec == std::errc{}) {
-            out.add(metric, value);
+        if (const auto value = totem::leading_number<std::uint64_t>(text)) {
+            out.add(metric, *value);
         }
     }
 }

@@ -1,6 +1,5 @@
 #include "totemctl/health/own_addresses.h"
 
-#include <charconv>
 #include <ifaddrs.h>
 #include <map>
 #include <net/if.h>
@@ -8,6 +7,7 @@
 #include <system_error>
 
 #include "health/daemon_report.h"
+#include "totem/core/parse_number.h"
 #include "totem/host/facts.h"
 #include "totem/host/route.h"
 
@@ -109,8 +109,8 @@ void check_own_addresses(::health::Facts& facts) {
             events.empty()) {
             continue;
         }
-        std::int64_t network = 0;
-        std::from_chars(name.data() + prefix.size(), name.data() + name.size(), network);
+        const auto network =
+            totem::leading_number<std::int64_t>(name.substr(prefix.size())).value_or(0);
         const auto found = addresses.find(address);
         const auto known = std::ranges::find_if(events, [network](const Event& event) {
             return event.is<Interface>() && event.network() == network;

@@ -1,9 +1,9 @@
 #include "totemctl/health/unfinished_join.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
+#include "totem/core/parse_number.h"
 #include "totemctl/health/mount_probe.h"
 #include "totemctl/health/stored_names.h"
 #include "totemctl/health/unfinished_move.h"
@@ -16,8 +16,7 @@ namespace {
 Keys journal_fields(std::string_view text) {
     std::vector<std::string> parts;
     for (std::size_t colon = 0; (colon = text.find(':')) != std::string_view::npos;) {
-        std::size_t length = 0;
-        std::from_chars(text.data(), text.data() + colon, length);
+        const std::size_t length = totem::leading_number<std::size_t>(text).value_or(0);
         parts.emplace_back(text.substr(colon + 1, length));
         text.remove_prefix(colon + 1 + parts.back().size());
     }

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include "totem/core/text.h"
 #include "totem/host/facts.h"
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/facts_reader.h"
@@ -73,11 +73,8 @@ std::string header_text(const std::string& text) {
             header += "?=\n =?utf-8?q?";
             word_start = header.size();
         }
-        std::array<char, 4> code{c};
-        if ((c < 'a' || c > 'z') && (c < '0' || c > '9')) {
-            std::snprintf(code.data(), code.size(), "=%02X", static_cast<unsigned char>(c));
-        }
-        header += code.data();
+        const bool plain = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
+        header += plain ? std::string{c} : totem::text("={:02X}", static_cast<unsigned char>(c));
     }
     return header + "?=";
 }

@@ -4,6 +4,7 @@
 #include <format>
 
 #include "totem/core/codec.h"
+#include "totem/core/text.h"
 #include "totemd/report/path_text.h"
 
 namespace totem::daemon {
@@ -267,11 +268,7 @@ std::string to_string(const RingId& ring) {
 }
 
 std::string to_string(const std::vector<NodeId>& nodes) {
-    std::string text;
-    for (const NodeId node : nodes) {
-        text += std::format("{}{}", text.empty() ? "" : " ", raw(node));
-    }
-    return text;
+    return totem::joined(nodes, " ", [](NodeId node) { return raw(node); });
 }
 
 std::vector<LogLine> to_lines(const Notice& notice) {

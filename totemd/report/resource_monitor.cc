@@ -1,9 +1,10 @@
 #include "totemd/report/resource_monitor.h"
 
 #include <algorithm>
-#include <charconv>
 #include <format>
 #include <utility>
+
+#include "totem/core/parse_number.h"
 
 namespace totem::daemon {
 
@@ -18,12 +19,7 @@ constexpr std::uint64_t kMost = 120'000;
 
 std::optional<double> number(std::string_view text) {
     const std::size_t begin = text.find_first_not_of(" \t");
-    double value = 0;
-    if (begin == std::string_view::npos ||
-        std::from_chars(text.data() + begin, text.data() + text.size(), value).ec != std::errc()) {
-        return std::nullopt;
-    }
-    return value;
+    return totem::leading_number<double>(text.substr(std::min(begin, text.size())));
 }
 
 // "MemTotal:       16318496 kB"

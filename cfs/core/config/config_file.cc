@@ -5,6 +5,7 @@
 #include "cfs/core/tree/operation.h"
 #include "totem/config/editor.h"
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 #include "totem/core/votes.h"
 
 namespace cfs {
@@ -35,18 +36,18 @@ std::string splits_cluster(const config::LoadResult& wanted, const config::LoadR
     }
     std::uint64_t total = 0;
     std::uint64_t dropped = 0;
-    std::string names;
+    std::vector<std::string> names;
     for (const config::NodeConfig& node : present.draft->nodes) {
         total += node.quorum_votes;
         if (std::ranges::count(members, NodeId{node.nodeid}) != 0 &&
             std::ranges::count(kept, node.nodeid, id) == 0) {
             dropped += node.quorum_votes;
-            names += (names.empty() ? "" : ", ") + std::to_string(node.nodeid);
+            names.emplace_back(std::to_string(node.nodeid));
         }
     }
     // A half has no quorum by itself, and reconfig/change lets it be removed.
     return totem::Votes{dropped, total}.is_majority(totem::Tie::kLoses)
-               ? "it removes running nodes that have quorum by themselves: " + names
+               ? "it removes running nodes that have quorum by themselves: " + totem::joined(names)
                : std::string();
 }
 

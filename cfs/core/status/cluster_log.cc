@@ -1,10 +1,10 @@
 #include "cfs/core/status/cluster_log.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 
 #include "cfs/core/status/utf8.h"
+#include "totem/core/parse_number.h"
 
 namespace cfs {
 
@@ -29,10 +29,8 @@ bool starts_with_escape(std::string_view text) {
     if (!text.starts_with("\\u") || text.size() < kSize) {
         return false;
     }
-    unsigned code = 0;
-    const char* end = text.data() + kSize;
-    return std::from_chars(text.data() + 2, end, code, 16).ptr == end &&
-           (code < 0xD800 || code > 0xDFFF);
+    const auto code = totem::parse_number<unsigned>(text.substr(2, kSize - 2), 16);
+    return code && (*code < 0xD800 || *code > 0xDFFF);
 }
 
 // As pmxcfs writes it, except that any other backslash is escaped, or the log would not be JSON.

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+
+#include "totem/core/parse_number.h"
 
 namespace cfs {
 
@@ -39,8 +40,7 @@ std::optional<PackageVersion> package_version(std::string_view dpkg_status,
         version.remove_prefix(version.find(':') + 1);  // the epoch, if any
         PackageVersion numbers{};
         for (unsigned& number : numbers) {
-            const std::string_view digits = take_until(version, ".");
-            std::from_chars(digits.begin(), digits.end(), number);
+            number = totem::leading_number<unsigned>(take_until(version, ".")).value_or(0);
         }
         if (numbers != PackageVersion{}) {
             return numbers;

@@ -2,8 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <string_view>
+
+#include "totem/core/parse_number.h"
 
 namespace cfs {
 
@@ -63,12 +64,6 @@ bool is_plain_name(std::string_view name) {
            name.find_first_not_of(kAllowed) == std::string_view::npos;
 }
 
-template <typename Number>
-bool parse_whole(std::string_view text, Number& number) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    return error == std::errc{} && end == text.data() + text.size();
-}
-
 bool is_counter(std::string_view column) {
     return column == "netin" || column == "netout" || column == "diskread" || column == "diskwrite";
 }
@@ -76,12 +71,10 @@ bool is_counter(std::string_view column) {
 // rrdcached accepts any text, and later drops all samples that it writes together with a bad one.
 bool fits_column(std::string_view column, std::string_view value) {
     if (is_counter(column)) {
-        std::uint64_t count = 0;
-        return parse_whole(value, count);
+        return totem::parse_number<std::uint64_t>(value).has_value();
     }
-    double gauge = 0;
     return value.find_first_not_of("0123456789.eE+-") == std::string_view::npos &&
-           parse_whole(value, gauge);
+           totem::parse_number<double>(value).has_value();
 }
 
 }  // namespace
@@ -114,10 +107,14 @@ std::optional<RrdUpdate> rrd_update(const MetricSample& sample, RrdGeneration ge
     const auto values = split_at(':', sample.data);
     RrdUpdate update;
     if (kind == nullptr || names.size() != 1 + kind->names ||
-        !std::ranges::all_of(names, is_plain_name) || values.size() <= kind->live_columns ||
-        !parse_whole(values[kind->live_columns], update.time)) {
+        !std::ranges::all_of(names, is_plain_name) || values.size() <= kind->live_columns) {
         return std::nullopt;
     }
+    const auto time = totem::parse_number<decltype(update.time)>(values[kind->live_columns]);
+    if (!time) {
+        return std::nullopt;
+    }
+    update.time = *time;
     const auto columns = columns_of(*kind, generation);
     if (generation == RrdGeneration::kLegacy) {
         update.file = kind->legacy_directory;

@@ -1,7 +1,6 @@
 #include "cfs/daemon/api/rrd_writer.h"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <condition_variable>
 #include <ctime>
@@ -17,6 +16,7 @@
 #include "cfs/core/status/proxmox_version.h"
 #include "cfs/core/status/rrd_layout.h"
 #include "cfs/daemon/dpkg_status.h"
+#include "totem/core/parse_number.h"
 #include "totem/host/thread_shortage.h"
 #include "totem/process/process.h"
 
@@ -31,9 +31,7 @@ std::optional<std::uint64_t> newest_time_in(std::string_view error) {
     if (found == std::string_view::npos) {
         return std::nullopt;
     }
-    std::uint64_t time = 0;
-    std::from_chars(error.begin() + found + kBefore.size(), error.end(), time);
-    return time;
+    return totem::leading_number<std::uint64_t>(error.substr(found + kBefore.size())).value_or(0);
 }
 
 // The client of rrdcached in librrd.so.8. Every call may block.

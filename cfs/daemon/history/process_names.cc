@@ -2,12 +2,13 @@
 
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <fcntl.h>
 #include <filesystem>
 #include <string_view>
 #include <unistd.h>
 #include <utility>
+
+#include "totem/core/parse_number.h"
 
 namespace cfs {
 
@@ -26,12 +27,6 @@ std::string beginning_of(const totem::net::FileDescriptor& file) {
     std::array<char, 256> text{};
     const ssize_t size = ::pread(file.get(), text.data(), text.size(), 0);
     return {text.data(), size > 0 ? static_cast<std::size_t>(size) : 0};
-}
-
-std::optional<std::uint32_t> leading_decimal(std::string_view text) {
-    std::uint32_t number = 0;
-    const bool valid = std::from_chars(text.begin(), text.end(), number).ec == std::errc{};
-    return valid ? std::optional(number) : std::nullopt;
 }
 
 }  // namespace
@@ -67,7 +62,8 @@ std::optional<ProcessNames::OpenFiles> ProcessNames::open(std::uint32_t thread) 
     const std::size_t at = status.find(kField);
     const auto process = at == std::string::npos
                              ? std::nullopt
-                             : leading_decimal(std::string_view(status).substr(at + kField.size()));
+                             : totem::leading_number<std::uint32_t>(
+                                   std::string_view(status).substr(at + kField.size()));
     if (!process) {
         return std::nullopt;
     }
@@ -79,8 +75,9 @@ std::optional<ProcessNames::OpenFiles> ProcessNames::open(std::uint32_t thread) 
 }
 
 std::optional<ProcessName> ProcessNames::read(const OpenFiles& files) {
-    const auto login =
-        files.loginuid.valid() ? leading_decimal(beginning_of(files.loginuid)) : kNoLoginUid;
+    const auto login = files.loginuid.valid()
+                           ? totem::leading_number<std::uint32_t>(beginning_of(files.loginuid))
+                           : kNoLoginUid;
     std::string program = login ? beginning_of(files.comm) : "";
     if (!program.ends_with('\n')) {
         return std::nullopt;
