@@ -4,7 +4,7 @@ quorate_shell(pvecm_commands
     commands/all.cc commands/create.cc commands/expected.cc commands/help.cc commands/keygen.cc
     commands/look.cc commands/nodes.cc commands/status.cc
     config_text.cc host_config.cc key_file.cc local_lock.cc lowered_votes.cc network_options.cc new_cluster.cc
-    new_file.cc parameters.cc program.cc usage.cc help_index.cc screen.cc
+    parameters.cc program.cc usage.cc help_index.cc screen.cc
     cfsd.cc dialog/caller.cc dialog/input_lines.cc
     commands/remote.cc remote/remote_host.cc system/run_program.cc
     cluster_lock.cc config_change.cc interrupt_cleanup.cc

@@ -42,11 +42,11 @@ totem::Result<View, ClusterError> ClientDoors::look() {
     return std::move(*view);
 }
 
-std::optional<ClusterError> ClientDoors::set_expected(std::uint32_t votes) {
+totem::Result<void, ClusterError> ClientDoors::set_expected(std::uint32_t votes) {
     totemctl::QuorumDoors doors;
     auto error = doors.open();
     error = error ? error : doors.set_expected(votes);
-    return error ? std::optional{explained(*error)} : std::nullopt;
+    return error ? std::unexpected{explained(*error)} : totem::Result<void, ClusterError>{};
 }
 
 totem::Result<MapKeys, ClusterError> ClientDoors::keys(const std::string& prefix) {
@@ -57,19 +57,20 @@ totem::Result<MapKeys, ClusterError> ClientDoors::keys(const std::string& prefix
     return std::move(*found);
 }
 
-std::optional<ClusterError> ClientDoors::reload() {
+totem::Result<void, ClusterError> ClientDoors::reload() {
     totemctl::Cfg cfg;
     cs_error_t error = cfg.open();
     if (error == CS_OK) {
         error = totemctl::reload_as_tool();
     }
     if (error == CS_OK) {
-        return std::nullopt;
+        return {};
     }
-    return explained(totemctl::failed("Could not reload the configuration", error));
+    return std::unexpected{
+        explained(totemctl::failed("Could not reload the configuration", error))};
 }
 
-std::optional<ClusterError> ClientDoors::kill_node(totem::NodeId node) {
+totem::Result<void, ClusterError> ClientDoors::kill_node(totem::NodeId node) {
     totemctl::Cfg cfg;
     const auto kill = [&] {
         return ::corosync_cfg_kill_node(cfg.handle(), totem::raw(node), "Removed by pvecm delnode");
@@ -77,21 +78,21 @@ std::optional<ClusterError> ClientDoors::kill_node(totem::NodeId node) {
     cs_error_t error = cfg.open();
     error = error == CS_OK ? totemctl::patiently(kill) : error;
     if (error != CS_OK) {
-        return ClusterError{totemctl::failed("Could not kill node", error).text};
+        return std::unexpected{ClusterError{totemctl::failed("Could not kill node", error).text}};
     }
-    return std::nullopt;
+    return {};
 }
 
-std::optional<ClusterError> ClientDoors::unregister_device() {
+totem::Result<void, ClusterError> ClientDoors::unregister_device() {
     totemctl::QuorumDoors doors;
     auto error = doors.open();
     error = error ? error : doors.unregister_device();
-    return error ? std::optional{explained(*error)} : std::nullopt;
+    return error ? std::unexpected{explained(*error)} : totem::Result<void, ClusterError>{};
 }
 
-std::optional<ClusterError> ClientDoors::stay_in_group(std::string_view group) {
+totem::Result<void, ClusterError> ClientDoors::stay_in_group(std::string_view group) {
     if (joined_ && ::cpg_dispatch(joined_->handle(), CS_DISPATCH_ALL) == CS_OK) {
-        return std::nullopt;
+        return {};
     }
     totemctl::Door& cpg = joined_.emplace(&::cpg_finalize, &::cpg_fd_get);
     const cpg_name name = cpg_name_of(group);
@@ -100,10 +101,10 @@ std::optional<ClusterError> ClientDoors::stay_in_group(std::string_view group) {
         error = totemctl::patiently([&] { return ::cpg_join(cpg.handle(), &name); });
     }
     if (error == CS_OK) {
-        return std::nullopt;
+        return {};
     }
     joined_.reset();
-    return explained(totemctl::failed("Could not join a process group", error));
+    return std::unexpected{explained(totemctl::failed("Could not join a process group", error))};
 }
 
 totem::Result<std::set<totem::NodeId>, ClusterError> ClientDoors::nodes_in_group(

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,19 +35,20 @@ class Cluster {
     virtual ~Cluster() = default;
 
     [[nodiscard]] virtual totem::Result<View, ClusterError> look() = 0;
-    // For all nodes, until the configuration is read again; empty when it is done.
-    [[nodiscard]] virtual std::optional<ClusterError> set_expected(std::uint32_t votes) = 0;
+    // For all nodes, until the configuration is read again.
+    [[nodiscard]] virtual totem::Result<void, ClusterError> set_expected(std::uint32_t votes) = 0;
     // The keys that begin with `prefix`; "stats." selects the statistics map.
     [[nodiscard]] virtual totem::Result<MapKeys, ClusterError> keys(const std::string& prefix) = 0;
     // Makes all members read their configuration and key again. The error is this node's.
-    [[nodiscard]] virtual std::optional<ClusterError> reload() = 0;
-    // Ends the ring daemon of another member; empty when the request is sent.
-    [[nodiscard]] virtual std::optional<ClusterError> kill_node(totem::NodeId node) = 0;
+    [[nodiscard]] virtual totem::Result<void, ClusterError> reload() = 0;
+    // Ends the ring daemon of another member. It succeeds once the request is sent.
+    [[nodiscard]] virtual totem::Result<void, ClusterError> kill_node(totem::NodeId node) = 0;
     // Ends the registration of this node's quorum device, if it has one.
-    [[nodiscard]] virtual std::optional<ClusterError> unregister_device() = 0;
+    [[nodiscard]] virtual totem::Result<void, ClusterError> unregister_device() = 0;
     // Keeps this process in one process group until it ends. After a restart of the engine, the
     // next call joins again.
-    [[nodiscard]] virtual std::optional<ClusterError> stay_in_group(std::string_view group) = 0;
+    [[nodiscard]] virtual totem::Result<void, ClusterError> stay_in_group(
+        std::string_view group) = 0;
     // The nodes that have a process in it.
     [[nodiscard]] virtual totem::Result<std::set<totem::NodeId>, ClusterError> nodes_in_group(
         std::string_view group) = 0;

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <utime.h>
 
-#include "pvecm/new_file.h"
+#include "totem/host/durable_file.h"
 
 namespace pvecm {
 
@@ -17,7 +17,11 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-int make_directory(const std::string& path) { return ::mkdir(path.c_str(), 0700) == 0 ? 0 : errno; }
+using totem::host::with_errno;
+
+totem::Result<void, int> make_directory(const std::string& path) {
+    return with_errno(::mkdir(path.c_str(), 0700) == 0);
+}
 
 std::string lock_directory(const ClusterLock::Place& place) {
     return place.mount + "/priv/lock/" + place.name;
@@ -36,14 +40,14 @@ class LockMarker {
         return ::access(in_memory_.c_str(), F_OK) == 0 || ::access(on_disk_.c_str(), F_OK) == 0;
     }
 
-    // 0, or the errno.
-    [[nodiscard]] int set() const {
+    [[nodiscard]] totem::Result<void, int> set() const {
         if (!on_disk_.empty()) {
-            static_cast<void>(create_file(on_disk_, 0600, {}));  // without it, the lock expires
+            // Without it, the lock expires.
+            static_cast<void>(totem::host::create_file(on_disk_, 0600, ""));
         }
         const totem::net::FileDescriptor file{
             ::open(in_memory_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};
-        return file.valid() ? 0 : errno;
+        return with_errno(file.valid());
     }
 
     [[nodiscard]] std::unique_ptr<InterruptCleanup> cleanup_of(std::string directory) const {
@@ -52,7 +56,7 @@ class LockMarker {
 
     void clear() const {
         if (!on_disk_.empty()) {
-            remove_file(on_disk_);
+            totem::host::remove_file(on_disk_);
         }
         ::unlink(in_memory_.c_str());
     }
@@ -62,25 +66,25 @@ class LockMarker {
     std::string on_disk_;
 };
 
-// 0, or the errno. The marker comes first, so that no kill leaves a lock without one.
-int try_lock(const std::string& directory, const LockMarker& marker) {
+// The marker comes first, so that no kill leaves a lock without one.
+totem::Result<void, int> try_lock(const std::string& directory, const LockMarker& marker) {
     // A lock that this node has left behind. cfsd refuses if another node has taken it since.
     const bool abandoned = marker.exists();
     if (abandoned) {
         ::rmdir(directory.c_str());
     }
     if (::access(directory.c_str(), F_OK) == 0) {
-        return EEXIST;
+        return std::unexpected{EEXIST};
     }
-    if (const int failure = marker.set(); failure != 0) {
-        return failure;
+    if (const auto marked = marker.set(); !marked) {
+        return marked;
     }
-    const int error = make_directory(directory);
+    const auto made = make_directory(directory);
     // The request of a killed pvecm may have been carried out only now.
-    if (error == EEXIST && !abandoned) {
+    if (made.error_or(0) == EEXIST && !abandoned) {
         marker.clear();
     }
-    return error;
+    return made;
 }
 
 // By the mode, since access(2) lets root write anywhere.
@@ -108,12 +112,13 @@ totem::Result<ClusterLock> ClusterLock::take(const Place& place, std::ostream& p
     const std::string directory = lock_directory(place);
     const LockMarker marker{place};
     auto cleanup = marker.cleanup_of(directory);
-    int error = make_directory(place.mount + "/priv");
-    error = error == 0 || error == EEXIST ? make_directory(place.mount + "/priv/lock") : error;
+    int error = make_directory(place.mount + "/priv").error_or(0);
+    error = error == 0 || error == EEXIST ? make_directory(place.mount + "/priv/lock").error_or(0)
+                                          : error;
     const auto deadline = Clock::now() + timeout;
     auto next_request = Clock::now() + std::chrono::seconds{1};
     for (error = error == 0 ? EEXIST : error; error == EEXIST;) {
-        error = try_lock(directory, marker);
+        error = try_lock(directory, marker).error_or(0);
         // Another node's change may bring the quorum back. One that this node has abandoned cannot.
         const bool abandoned = marker.exists();
         if (error != EEXIST || Clock::now() >= deadline || (abandoned && read_only(directory))) {

@@ -15,8 +15,11 @@
 #include "pvecm/dialog/caller.h"
 #include "pvecm/host.h"
 #include "pvecm/parameters.h"
+#include "totem/core/result.h"
 
 namespace pvecm {
+
+using totem::Result;
 
 // Exit statuses: status and nodes have those of corosync-quorumtool; all else that goes wrong is
 // 255.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "totem/config/abridge.h"
+#include "totem/core/text.h"
 #include "totem/host/config_check.h"
 #include "totem/host/history.h"
 #include "totem/net/packet_seal.h"
@@ -17,7 +18,6 @@
 namespace pvecm {
 
 namespace config = totem::config;
-using totem::Result;
 
 namespace {
 
@@ -65,11 +65,11 @@ void cancel_last_writes(const std::filesystem::path& path) {
     }
 }
 
-// Empty, or why `path` is as before. The name corosync.conf.new is left to administrators, who
+// A failure leaves `path` as before. The name corosync.conf.new is left to administrators, who
 // prepare their edits under it.
-std::string replace_by_rename(const std::string& path, const std::string& text,
-                              const std::string& suffix = ".pvecm-new",
-                              const std::function<void()>& before_rename = {}) {
+Result<void> replace_by_rename(const std::string& path, const std::string& text,
+                               const std::string& suffix = ".pvecm-new",
+                               const std::function<void()>& before_rename = {}) {
     const std::string temporary = path + suffix;
     std::ofstream file(temporary, std::ios::binary | std::ios::trunc);
     file << text;
@@ -81,11 +81,11 @@ std::string replace_by_rename(const std::string& path, const std::string& text,
         return {};
     }
     if (errno == ENOENT && before_rename) {
-        return changed_meanwhile(path);
+        return std::unexpected{changed_meanwhile(path)};
     }
     const std::string why = std::generic_category().message(errno);
     std::remove(temporary.c_str());
-    return "activating " + temporary + " failed - " + why;
+    return std::unexpected{"activating " + temporary + " failed - " + why};
 }
 
 }  // namespace
@@ -137,15 +137,19 @@ Result<std::string> read_text(const std::string& path) {
     return std::move(*text);
 }
 
-std::optional<std::string> check_mounted(const Context& context) {
+std::string problem_lines(const std::vector<config::Problem>& problems) {
+    return totem::joined(problems, "\n", [](const config::Problem& one) { return to_string(one); });
+}
+
+Result<void> check_mounted(const Context& context) {
     const std::string mount = config_lock(context).mount;
     std::error_code ignored;
     if (std::filesystem::exists(context.shared_config_path, ignored) ||
         std::filesystem::exists(mount + "/.members", ignored)) {
-        return std::nullopt;
+        return {};
     }
-    return "pve cluster filesystem not online: " + mount +
-           " is not mounted. Is cfsd running? systemctl status cfsd";
+    return std::unexpected{"pve cluster filesystem not online: " + mount +
+                           " is not mounted. Is cfsd running? systemctl status cfsd"};
 }
 
 ClusterLock::Place config_lock(const Context& context) {
@@ -153,19 +157,18 @@ ClusterLock::Place config_lock(const Context& context) {
             context.lock_path + ".config", context.var_lib};
 }
 
-std::optional<std::string> write_shared_config(Context& context, const std::string& text) {
+Result<void> write_shared_config(Context& context, const std::string& text) {
     if (const auto now = read_text(context.shared_config_path); now && *now == text) {
-        return std::nullopt;
+        return {};
     }
     const auto lock = ClusterLock::take(config_lock(context), context.err);
-    const std::string wrong =
-        lock ? replace_by_rename(context.shared_config_path, text) : lock.error();
-    return wrong.empty() ? std::nullopt : std::optional{wrong};
+    return lock ? replace_by_rename(context.shared_config_path, text)
+                : std::unexpected{lock.error()};
 }
 
 Result<ConfigChange> ConfigChange::open(Context& context) {
-    if (auto error = check_mounted(context)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto done = check_mounted(context); !done) {
+        return std::unexpected{done.error()};
     }
     auto shared = text_or_nothing(context.shared_config_path);
     auto host = text_or_nothing(context.config.path());
@@ -188,15 +191,16 @@ Result<ConfigChange> ConfigChange::begin(Context& context) {
         return change;
     }
     const std::string& shared = change->shared_text_;
-    std::string wrong = change->start_from(shared, context.shared_config_path);
-    wrong = wrong.empty() && shared != change->host_text_ ? change->objections(shared) : wrong;
-    if (wrong.empty() &&
+    auto usable = change->start_from(shared, context.shared_config_path);
+    usable = usable && shared != change->host_text_ ? change->check_successor(shared) : usable;
+    if (usable &&
         totem_of(change->host_text_).config_version > change->config_.totem.config_version) {
-        wrong = "its config_version is lower than that of " + context.config.path();
+        usable =
+            std::unexpected{"its config_version is lower than that of " + context.config.path()};
     }
-    if (!wrong.empty()) {
+    if (!usable) {
         return std::unexpected{
-            context.shared_config_path + " is not in use: " + wrong +
+            context.shared_config_path + " is not in use: " + usable.error() +
             "\npvecm explain says which file the nodes run. To install this node's "
             "file on all of them: pvecm config apply " +
             context.config.path()};
@@ -207,16 +211,14 @@ Result<ConfigChange> ConfigChange::begin(Context& context) {
 Result<ConfigChange> ConfigChange::replace(Context& context, const std::string& text,
                                            const std::string& file_name) {
     auto change = open(context);
-    if (std::string wrong = change ? change->start_from(text, file_name) : ""; !wrong.empty()) {
-        return std::unexpected{std::move(wrong)};
-    }
-    return change;
+    const auto started = change ? change->start_from(text, file_name) : Result<void>{};
+    return started ? std::move(change) : std::unexpected{started.error()};
 }
 
-std::string ConfigChange::start_from(const std::string& text, const std::string& file_name) {
+Result<void> ConfigChange::start_from(const std::string& text, const std::string& file_name) {
     auto loaded = totem::host::parse_on_host(text, file_name, {});
     if (!loaded.draft) {
-        return to_string(loaded.problems.front());
+        return std::unexpected{to_string(loaded.problems.front())};
     }
     file_name_ = file_name;
     text_ = text;
@@ -225,13 +227,10 @@ std::string ConfigChange::start_from(const std::string& text, const std::string&
     return {};
 }
 
-std::string ConfigChange::objections(const std::string& text) const {
-    std::string lines;
-    for (const auto& problem :
-         abridged(examine_successor(*context_, host_text_, text, file_name_).problems)) {
-        lines += (lines.empty() ? "" : "\n") + to_string(problem);
-    }
-    return lines;
+Result<void> ConfigChange::check_successor(const std::string& text) const {
+    const auto problems =
+        abridged(examine_successor(*context_, host_text_, text, file_name_).problems);
+    return problems.empty() ? Result<void>{} : std::unexpected{problem_lines(problems)};
 }
 
 Result<WrittenConfig> ConfigChange::preview(std::uint64_t above) const {
@@ -242,8 +241,8 @@ Result<WrittenConfig> ConfigChange::preview(std::uint64_t above) const {
     if (!text) {
         return std::unexpected{text.error()};
     }
-    if (std::string wrong = objections(*text); !wrong.empty()) {
-        return std::unexpected{std::move(wrong)};
+    if (const auto fit = check_successor(*text); !fit) {
+        return std::unexpected{fit.error()};
     }
     return WrittenConfig{std::move(*text), version};
 }
@@ -275,11 +274,11 @@ Result<WrittenConfig> ConfigChange::write(std::uint64_t above,
         lock->release();
     };
     const std::string own_suffix = std::string{kLastWriteSuffix} + context_->host.host_name();
-    std::string wrong = release_other_locks
-                            ? replace_by_rename(path, written->text, own_suffix, release_locks)
-                            : replace_by_rename(path, written->text);
-    if (!wrong.empty()) {
-        return std::unexpected{std::move(wrong)};
+    const auto replaced = release_other_locks
+                              ? replace_by_rename(path, written->text, own_suffix, release_locks)
+                              : replace_by_rename(path, written->text);
+    if (!replaced) {
+        return std::unexpected{replaced.error()};
     }
     context_->host.log("corosync.conf version " + std::to_string(written->version) +
                        " written by " + context_->host.operator_name());

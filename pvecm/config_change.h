@@ -7,8 +7,8 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
+#include <vector>
 
 #include "pvecm/cluster_lock.h"
 #include "pvecm/command.h"
@@ -29,15 +29,17 @@ namespace pvecm {
 // The options with which totemd resolves a file.
 [[nodiscard]] totem::config::ResolveOptions resolve_options();
 // A file's content, or "cannot read 'PATH' - REASON".
-[[nodiscard]] totem::Result<std::string> read_text(const std::string& path);
+[[nodiscard]] Result<std::string> read_text(const std::string& path);
+
+// One line each, without the last line end.
+[[nodiscard]] std::string problem_lines(const std::vector<totem::config::Problem>& problems);
 
 // An error unless the cluster's files are mounted.
-[[nodiscard]] std::optional<std::string> check_mounted(const Context& context);
+[[nodiscard]] Result<void> check_mounted(const Context& context);
 // The lock that Proxmox VE takes for corosync.conf too.
 [[nodiscard]] ClusterLock::Place config_lock(const Context& context);
-// Makes `text` the cluster's file as it is, because all nodes run it already. Returns the error.
-[[nodiscard]] std::optional<std::string> write_shared_config(Context& context,
-                                                             const std::string& text);
+// Makes `text` the cluster's file as it is, because all nodes run it already.
+[[nodiscard]] Result<void> write_shared_config(Context& context, const std::string& text);
 
 struct WrittenConfig {
     std::string text;
@@ -48,11 +50,10 @@ class ConfigChange {
   public:
     // Reads the cluster's file, to edit it. Refuses a file that this node has rejected, since the
     // change would be built on it.
-    [[nodiscard]] static totem::Result<ConfigChange> begin(Context& context);
+    [[nodiscard]] static Result<ConfigChange> begin(Context& context);
     // The same, to replace the cluster's file with `text`, whatever state it is in.
-    [[nodiscard]] static totem::Result<ConfigChange> replace(Context& context,
-                                                             const std::string& text,
-                                                             const std::string& file_name);
+    [[nodiscard]] static Result<ConfigChange> replace(Context& context, const std::string& text,
+                                                      const std::string& file_name);
 
     // The text that the editor started from, and its values.
     [[nodiscard]] const std::string& text() const { return text_; }
@@ -64,23 +65,23 @@ class ConfigChange {
 
     // What commit() would write, checked: its version is above the cluster's, this host's and
     // `above`, and nodes can start with it.
-    [[nodiscard]] totem::Result<WrittenConfig> preview(std::uint64_t above = 0) const;
+    [[nodiscard]] Result<WrittenConfig> preview(std::uint64_t above = 0) const;
     // Writes that, unless the cluster's file has changed since it was read.
-    [[nodiscard]] totem::Result<WrittenConfig> commit(std::uint64_t above = 0);
+    [[nodiscard]] Result<WrittenConfig> commit(std::uint64_t above = 0);
     // The same for a file after which this node cannot write, and so could not release its locks.
     // Just before the file takes effect, it releases its own lock and calls `release_other_locks`.
-    [[nodiscard]] totem::Result<WrittenConfig> commit_last(
+    [[nodiscard]] Result<WrittenConfig> commit_last(
         const std::function<void()>& release_other_locks);
 
   private:
     explicit ConfigChange(Context& context) : context_(&context) {}
-    [[nodiscard]] static totem::Result<ConfigChange> open(Context& context);
-    // Empty, or why `text` cannot be edited.
-    [[nodiscard]] std::string start_from(const std::string& text, const std::string& file_name);
-    // Why nodes would not take `text`, one line each; empty if they would.
-    [[nodiscard]] std::string objections(const std::string& text) const;
-    [[nodiscard]] totem::Result<WrittenConfig> write(
-        std::uint64_t above, const std::function<void()>& release_other_locks);
+    [[nodiscard]] static Result<ConfigChange> open(Context& context);
+    // Fails if `text` cannot be edited.
+    [[nodiscard]] Result<void> start_from(const std::string& text, const std::string& file_name);
+    // Fails if nodes would not take `text`, with a line for each reason.
+    [[nodiscard]] Result<void> check_successor(const std::string& text) const;
+    [[nodiscard]] Result<WrittenConfig> write(std::uint64_t above,
+                                              const std::function<void()>& release_other_locks);
 
     Context* context_;
     std::string shared_text_;

@@ -2,8 +2,9 @@
 // replicated filesystem, that is another implementation and the commands stay as they are.
 #pragma once
 
-#include <optional>
 #include <string>
+
+#include "totem/core/result.h"
 
 namespace pvecm {
 
@@ -20,9 +21,8 @@ class ConfigPlace {
     [[nodiscard]] virtual std::string path() const = 0;
     // False for Debian's example, which create() replaces.
     [[nodiscard]] virtual bool exists() const = 0;
-    // The first text there, durable and whole, or none: empty, or why there is none. Never replaces
-    // one.
-    [[nodiscard]] virtual std::optional<std::string> create(const std::string& text) = 0;
+    // The first text there, durable and whole, or none. Never replaces one.
+    [[nodiscard]] virtual totem::Result<void> create(const std::string& text) = 0;
 };
 
 }  // namespace pvecm

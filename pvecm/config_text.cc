@@ -1,12 +1,12 @@
 #include "pvecm/config_text.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
-#include <limits>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "totem/core/parse_number.h"
 
 namespace pvecm {
 
@@ -31,10 +31,7 @@ std::pair<std::uint64_t, std::string_view> rank(const Item& item) {
     }
     auto text = value_of(item, "linknumber");
     text = text.empty() ? value_of(item, "ringnumber") : text;
-    std::uint64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    const bool whole = error == std::errc{} && end == text.data() + text.size();
-    return {whole ? number : std::numeric_limits<std::uint64_t>::max(), text};
+    return {totem::parse_number<std::uint64_t>(text).value_or(UINT64_MAX), text};
 }
 
 bool before(const Item* a, const Item* b) {

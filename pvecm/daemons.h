@@ -2,8 +2,9 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
+
+#include "totem/core/result.h"
 
 namespace pvecm {
 
@@ -14,7 +15,7 @@ enum class Daemon : std::uint8_t {
     kQdevice,     // corosync-qdevice
 };
 
-// Each change returns its error, if any, and does nothing if it is in effect already.
+// Each change does nothing if it is in effect already.
 class Daemons {
   public:
     Daemons() = default;
@@ -26,17 +27,17 @@ class Daemons {
 
     [[nodiscard]] virtual bool is_running(Daemon daemon) = 0;
     // Returns once the daemon reports that it is ready.
-    [[nodiscard]] virtual std::optional<std::string> start(Daemon daemon) = 0;
+    [[nodiscard]] virtual totem::Result<void> start(Daemon daemon) = 0;
     // Returns once the process has ended.
-    [[nodiscard]] virtual std::optional<std::string> stop(Daemon daemon) = 0;
+    [[nodiscard]] virtual totem::Result<void> stop(Daemon daemon) = 0;
     // Whether it starts at boot. Without systemd this has no effect.
-    [[nodiscard]] virtual std::optional<std::string> set_enabled(Daemon daemon, bool enabled) = 0;
+    [[nodiscard]] virtual totem::Result<void> set_enabled(Daemon daemon, bool enabled) = 0;
     // Returns once the database of the stopped cfsd has the changes that a slow disk held up.
-    [[nodiscard]] virtual std::optional<std::string> store_backlog() = 0;
+    [[nodiscard]] virtual totem::Result<void> store_backlog() = 0;
 
-    [[nodiscard]] std::optional<std::string> restart(Daemon daemon) {
-        auto error = stop(daemon);
-        return error ? error : start(daemon);
+    [[nodiscard]] totem::Result<void> restart(Daemon daemon) {
+        auto done = stop(daemon);
+        return done ? start(daemon) : done;
     }
 };
 

@@ -1,12 +1,10 @@
 #include "pvecm/host_config.h"
 
 #include <filesystem>
-#include <span>
 #include <system_error>
-#include <utility>
 
-#include "pvecm/new_file.h"
 #include "totem/host/config_file.h"
+#include "totem/host/durable_file.h"
 #include "totem/host/example_config.h"
 #include "totem/process/read_file.h"
 
@@ -29,13 +27,12 @@ bool HostConfig::exists() const {
            !holds_example(path_);
 }
 
-std::optional<std::string> HostConfig::create(const std::string& text) {
+totem::Result<void> HostConfig::create(const std::string& text) {
     if (holds_example(path_)) {
-        std::string error = totem::host::replace_config_file(path_, text, "pvecm");
-        return error.empty() ? std::nullopt : std::optional{std::move(error)};
+        return totem::host::replace_config_file(path_, text, "pvecm");
     }
     constexpr unsigned kReadableByAll = 0644;
-    return create_file(path_, kReadableByAll, std::as_bytes(std::span(text)));
+    return totem::host::create_file(path_, kReadableByAll, text);
 }
 
 }  // namespace pvecm

@@ -3,7 +3,6 @@
 // Source: pvecm.md 2.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -17,7 +16,7 @@ class HostConfig final : public ConfigPlace {
 
     [[nodiscard]] std::string path() const override { return path_; }
     [[nodiscard]] bool exists() const override;
-    [[nodiscard]] std::optional<std::string> create(const std::string& text) override;
+    [[nodiscard]] totem::Result<void> create(const std::string& text) override;
 
   private:
     std::string path_;

@@ -3,17 +3,17 @@
 // Source: pvecm.md 2 and 4 (keygen); config.md 12.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "pvecm/host.h"
+#include "totem/core/result.h"
 
 namespace pvecm {
 
-// Writes 256 random bytes to a new file that only its owner can read. Empty, or why there is none.
-[[nodiscard]] std::optional<std::string> make_key_file(Host& host, const std::string& path);
+// Writes 256 random bytes to a new file that only its owner can read.
+[[nodiscard]] totem::Result<void> make_key_file(Host& host, const std::string& path);
 
-// Why the cluster engine would not take the file; empty when it would.
-[[nodiscard]] std::optional<std::string> check_key_file(const std::string& path);
+// Fails if the cluster engine would not take the file.
+[[nodiscard]] totem::Result<void> check_key_file(const std::string& path);
 
 }  // namespace pvecm

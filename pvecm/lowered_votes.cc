@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "totem/core/text.h"
 #include "totem/core/votes.h"
 
 namespace pvecm {
@@ -19,13 +20,10 @@ std::vector<ListedNode> missing_nodes(const View& view) {
 }
 
 std::string to_string(const std::vector<ListedNode>& nodes) {
-    std::string text;
-    for (const ListedNode& node : nodes) {
-        text += (text.empty() ? "" : ", ") + (node.name.empty() ? node.address : node.name) +
-                " (node " + std::to_string(totem::raw(node.id)) + ", " + votes_text(node.votes) +
-                ')';
-    }
-    return text;
+    return totem::joined(nodes, ", ", [](const ListedNode& node) {
+        return (node.name.empty() ? node.address : node.name) + " (node " +
+               std::to_string(totem::raw(node.id)) + ", " + votes_text(node.votes) + ')';
+    });
 }
 
 std::string lowered_votes_text(const View& view) {
@@ -41,40 +39,43 @@ std::string lowered_votes_text(const View& view) {
            "\nUntil return of:  " + to_string(missing) + '\n';
 }
 
-std::optional<std::string> useless(const View& view, std::uint32_t votes) {
+totem::Result<void> check_expected_votes(const View& view, std::uint32_t votes) {
     const totemctl::VoteSums& sums = view.sums;
     if (sums.total == 0) {
-        return "no node that is present has a vote, so no number gives quorum. Start a node with "
-               "votes, or run pvecm explain for the way to go on without it";
+        return std::unexpected{
+            "no node that is present has a vote, so no number gives quorum. Start a node with "
+            "votes, or run pvecm explain for the way to go on without it"};
     }
     if (votes < sums.total) {
         const bool device = (sums.flags & totemctl::kDeviceCastsVote) != 0;
-        return "expecting " + votes_text(votes) + " would be fewer than the " +
-               std::to_string(sums.total) + " that are present" +
-               (device ? ", the quorum device's among them" : "") + ": expect " +
-               std::to_string(sums.total) + " or more";
+        return std::unexpected{"expecting " + votes_text(votes) + " would be fewer than the " +
+                               std::to_string(sums.total) + " that are present" +
+                               (device ? ", the quorum device's among them" : "") + ": expect " +
+                               std::to_string(sums.total) + " or more"};
     }
     // The votes of a device stay expected while it does not vote.
     const auto self = std::ranges::find(view.members, view.self, &Member::id);
     if (self != view.members.end() && (sums.flags & totemctl::kDeviceCastsVote) == 0 &&
         self->device_votes != 0 && sums.total <= self->device_votes) {
-        return "the quorum device does not vote, and no number gives quorum without it. pvecm "
-               "explain says why. If the device is gone for good, and each removed node is "
-               "switched off, run: pvecm qdevice remove";
+        return std::unexpected{
+            "the quorum device does not vote, and no number gives quorum without it. pvecm "
+            "explain says why. If the device is gone for good, and each removed node is "
+            "switched off, run: pvecm qdevice remove"};
     }
     // Who has quorum may not raise them so far that it is lost, of two nodes neither.
     const bool either = (sums.flags & totemctl::kTwoNode) != 0 && !view.quorate;
     const std::uint64_t needed = either ? 1 : totem::Votes::majority_of(votes);
     if (needed <= sums.total || (!view.quorate && votes >= sums.highest_expected)) {
-        return std::nullopt;
+        return {};
     }
     const std::uint64_t most = totem::Votes::highest_total_for(sums.total);
-    return "expecting " + votes_text(votes) + " would need " + std::to_string(needed) +
-           " present for quorum, and here there " + (sums.total == 1 ? "is " : "are ") +
-           std::to_string(sums.total) +
-           (most == 0 ? std::string{}
-                      : ": expect " + std::to_string(sums.total) +
-                            (most == sums.total ? "" : " to " + std::to_string(most)));
+    return std::unexpected{"expecting " + votes_text(votes) + " would need " +
+                           std::to_string(needed) + " present for quorum, and here there " +
+                           (sums.total == 1 ? "is " : "are ") + std::to_string(sums.total) +
+                           (most == 0
+                                ? std::string{}
+                                : ": expect " + std::to_string(sums.total) +
+                                      (most == sums.total ? "" : " to " + std::to_string(most)))};
 }
 
 }  // namespace pvecm

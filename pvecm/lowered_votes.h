@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,10 +27,10 @@ using totemctl::votes_text;
 // The block that status shows below all else; empty when nothing is lowered.
 [[nodiscard]] std::string lowered_votes_text(const View& view);
 
-// Why these expected votes are refused, or would leave the cluster without the quorum that lowering
-// them is for; empty when they are good. No fewer may be expected than are present, the quorum
-// device's included, and more than half of them must be present, unless they are raised where there
-// is no quorum anyway.
-[[nodiscard]] std::optional<std::string> useless(const View& view, std::uint32_t votes);
+// Fails if these expected votes are refused, or would leave the cluster without the quorum that
+// lowering them is for. No fewer may be expected than are present, the quorum device's included,
+// and more than half of them must be present, unless they are raised where there is no quorum
+// anyway.
+[[nodiscard]] totem::Result<void> check_expected_votes(const View& view, std::uint32_t votes);
 
 }  // namespace pvecm

@@ -2,12 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <iterator>
 #include <utility>
 
 #include "totem/config/address.h"
 #include "totem/core/check.h"
+#include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -59,59 +60,64 @@ std::string not_like(std::string_view what) {
     return "invalid format - value does not look like a valid " + std::string{what};
 }
 
-// What is wrong with an integer; empty when nothing is.
-std::string check_integer(const Parameter& parameter, const std::string& value) {
-    std::int64_t number = 0;
-    const auto* end = value.data() + value.size();
-    const auto [stop, error] = std::from_chars(value.data(), end, number);
-    if (stop != end || (error != std::errc{} && error != std::errc::result_out_of_range)) {
-        return not_of_type("integer", value);
-    }
+totem::Result<void> check_integer(const Parameter& parameter, const std::string& value) {
     const bool negative = value.starts_with('-');
-    const bool too_far = error == std::errc::result_out_of_range;
-    if (too_far ? negative : number < parameter.minimum) {
-        return "value must have a minimum value of " + std::to_string(parameter.minimum);
+    const std::string digits = value.substr(negative ? 1 : 0);
+    if (digits.empty() || digits.find_first_not_of("0123456789") != std::string::npos) {
+        return std::unexpected{not_of_type("integer", value)};
     }
-    if (too_far || number > parameter.maximum) {
-        return "value must have a maximum value of " + std::to_string(parameter.maximum);
+    const auto number = totem::parse_number<std::int64_t>(value);  // absent if it does not fit
+    if (number ? *number < parameter.minimum : negative) {
+        return std::unexpected{"value must have a minimum value of " +
+                               std::to_string(parameter.minimum)};
+    }
+    if (!number || *number > parameter.maximum) {
+        return std::unexpected{"value must have a maximum value of " +
+                               std::to_string(parameter.maximum)};
     }
     return {};
 }
 
-std::string check_cluster_name(const std::string& value) {
+totem::Result<void> check_cluster_name(const std::string& value) {
     constexpr std::size_t kClusterNameMax = 15;
     if (!is_node_name(value)) {
-        return not_like("node name");
+        return std::unexpected{not_like("node name")};
     }
-    return value.size() <= kClusterNameMax ? std::string{} : "value may only be 15 characters long";
+    return value.size() <= kClusterNameMax
+               ? totem::Result<void>{}
+               : std::unexpected{"value may only be 15 characters long"};
 }
 
-std::string check(const Parameter& parameter, const std::string& value) {
+totem::Result<void> check(const Parameter& parameter, const std::string& value) {
     switch (parameter.format) {
         case Format::kText:
-            return value.empty() ? "value must not be empty" : std::string{};
+            return value.empty() ? std::unexpected{"value must not be empty"}
+                                 : totem::Result<void>{};
         case Format::kInteger:
             return check_integer(parameter, value);
         case Format::kFlag:
-            return has_word(kYes, value) || has_word(kNo, value) ? std::string{}
-                                                                 : not_of_type("boolean", value);
+            return has_word(kYes, value) || has_word(kNo, value)
+                       ? totem::Result<void>{}
+                       : std::unexpected{not_of_type("boolean", value)};
         case Format::kNodeName:
-            return is_node_name(value) ? std::string{} : not_like("node name");
+            return is_node_name(value) ? totem::Result<void>{}
+                                       : std::unexpected{not_like("node name")};
         case Format::kClusterName:
             return check_cluster_name(value);
         case Format::kAddress:
-            return is_address(value) ? std::string{} : not_like("address");
+            return is_address(value) ? totem::Result<void>{} : std::unexpected{not_like("address")};
         case Format::kLink:
             return parse_link(value).address.empty()
-                       ? not_like("link") + ": ADDRESS[,priority=0..255]"
-                       : std::string{};
+                       ? std::unexpected{not_like("link") + ": ADDRESS[,priority=0..255]"}
+                       : totem::Result<void>{};
         case Format::kWord:
             break;
     }
     std::string words{parameter.words};
     std::replace(words.begin(), words.end(), '|', ' ');
-    return has_word(parameter.words, value) ? std::string{}
-                                            : "value '" + value + "' is none of: " + words;
+    return has_word(parameter.words, value)
+               ? totem::Result<void>{}
+               : std::unexpected{"value '" + value + "' is none of: " + words};
 }
 
 // Options apart from arguments, before any value is looked at.
@@ -186,11 +192,8 @@ class Splitter {
             complaints += "Unknown option: " + std::string{word} + '\n';
             return nullptr;
         }
-        std::string list;
-        for (const auto name : found) {
-            list += (list.empty() ? "" : ", ") + std::string{name};
-        }
-        complaints += "Option " + std::string{word} + " is ambiguous (" + list + ")\n";
+        complaints +=
+            "Option " + std::string{word} + " is ambiguous (" + totem::joined(found) + ")\n";
         return nullptr;
     }
 
@@ -200,9 +203,9 @@ class Splitter {
 
 void check_into(const Parameter& parameter, const Values& values, std::string& wrong) {
     const auto* value = values.find(parameter.name);
-    const auto text = value == nullptr ? std::string{} : check(parameter, *value);
-    if (!text.empty()) {
-        wrong += std::string{parameter.name} + ": " + text + '\n';
+    if (const auto fit = value == nullptr ? totem::Result<void>{} : check(parameter, *value);
+        !fit) {
+        wrong += std::string{parameter.name} + ": " + fit.error() + '\n';
     }
 }
 
@@ -211,9 +214,9 @@ void repeat_into(const Parameter& parameter, std::span<const std::string> words,
                  std::string& wrong) {
     for (const std::string& word : words) {
         // The first value is checked with the other arguments.
-        const auto text = values.rest().empty() ? std::string{} : check(parameter, word);
-        if (!text.empty()) {
-            wrong += std::string{parameter.name} + ": " + text + '\n';
+        if (const auto fit = values.rest().empty() ? totem::Result<void>{} : check(parameter, word);
+            !fit) {
+            wrong += std::string{parameter.name} + ": " + fit.error() + '\n';
         }
         values.add_rest(word);
     }
@@ -234,11 +237,8 @@ const std::string& Values::text(std::string_view name) const {
 
 std::uint32_t Values::number(std::string_view name, std::uint32_t if_absent) const {
     const auto* found = find(name);
-    std::uint32_t number = if_absent;
-    if (found != nullptr) {
-        std::from_chars(found->data(), found->data() + found->size(), number);
-    }
-    return number;
+    return found != nullptr ? totem::leading_number<std::uint32_t>(*found).value_or(if_absent)
+                            : if_absent;
 }
 
 bool Values::flag(std::string_view name) const {
@@ -265,10 +265,8 @@ LinkOption parse_link(std::string_view text) {
         if (!priority.starts_with(kPriority)) {
             return {};
         }
-        const char* const end = priority.data() + priority.size();
-        const auto read =
-            std::from_chars(priority.data() + kPriority.size(), end, link.priority.emplace());
-        if (read.ec != std::errc{} || read.ptr != end) {
+        link.priority = totem::parse_number<std::uint8_t>(priority.substr(kPriority.size()));
+        if (!link.priority) {
             return {};
         }
     }

@@ -11,6 +11,7 @@
 #include "pvecm/help_index.h"
 #include "pvecm/proxmox/proxmox.h"
 #include "pvecm/usage.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -78,12 +79,8 @@ Names matching(const std::vector<const Command*>& among, std::string_view (*part
 }
 
 std::string not_found(const std::string& typed, const Names& names) {
-    std::string list;
-    for (const auto name : names) {
-        list += (list.empty() ? "" : ", ") + std::string{name};
-    }
     return names.empty() ? "unknown command 'pvecm " + typed + '\''
-                         : "ambiguous command 'pvecm " + typed + "': " + list;
+                         : "ambiguous command 'pvecm " + typed + "': " + totem::joined(names);
 }
 
 // `words` name the group of `found`, but none of its subcommands.

@@ -121,7 +121,7 @@ std::optional<Failure> Daemon::open_ring_id() {
     };
     // Before corosync's ring id file is replaced, which is the only other evidence of the choice.
     const auto record_history = [directory, choice = configuration_.cluster.totem.choice] {
-        return host::record_history(directory, choice);
+        return host::record_history(directory, choice).error_or("");
     };
     ring_ids_ = std::make_unique<NumberStore>(file, done, store_warning("TOTEM"), record_history);
     return std::nullopt;

@@ -41,15 +41,15 @@ void store(const std::string& path, const std::string& present,
            Installed& installed) {
     const std::uint64_t version = version_in(present);
     installed.backup = host::backup_path(path, "totemd");
+    Result<void> stored;
     if (how == reconfig::rejoin::Installation::kSaveAndReplace) {
         installed.backup = rival_path(path, version);
-        installed.store_error = host::save_config_copy(path, installed.backup, present);
+        stored = host::save_config_copy(path, installed.backup, present);
     }
-    if (installed.store_error.empty()) {
-        installed.store_error =
-            host::replace_config_file(path, file.text, "totemd", std::chrono::seconds(1));
-    }
-    if (!installed.store_error.empty()) {
+    stored = stored ? host::replace_config_file(path, file.text, "totemd", std::chrono::seconds(1))
+                    : stored;
+    if (!stored) {
+        installed.store_error = stored.error();
         installed.backup.clear();
         installed.unstored = {file.text, present, version};
     }

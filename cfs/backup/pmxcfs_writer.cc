@@ -128,7 +128,7 @@ std::optional<StoreError> DatabaseDraft::publish(bool replace) {
         return sqlite::system_error(path_, "cannot be created");
     }
     ::unlink(std::exchange(draft_, {}).c_str());
-    return totem::host::sync_directory_of(path_) == 0
+    return totem::host::sync_directory_of(path_)
                ? std::nullopt
                : std::optional(sqlite::system_error(path_, "cannot be synced to disk"));
 }

@@ -111,12 +111,12 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
             .problem = unused + why + ". To go back: pvecm config apply " + totem::shell_word(path),
             .retry = wanted.config.has_value()};
     }
-    std::string wrong = committed ? totem::host::save_config_copy(
-                                        path, totem::host::committed_path(path), text, to.disk_wait)
-                                  : "";
-    wrong =
-        !wrong.empty() ? wrong : totem::host::replace_config_file(path, text, "cfsd", to.disk_wait);
-    const bool replaced = wrong.empty();
+    auto stored = committed ? totem::host::save_config_copy(path, totem::host::committed_path(path),
+                                                            text, to.disk_wait)
+                            : totem::Result<void>{};
+    stored = stored ? totem::host::replace_config_file(path, text, "cfsd", to.disk_wait) : stored;
+    const bool replaced = stored.has_value();
+    std::string wrong = stored.error_or("");
     if (replaced && there && to.repair_only) {
         wrong = path + " was invalid, and was updated to config_version " + std::to_string(fresh) +
                 ". The invalid file is kept as " + totem::host::backup_path(path, "cfsd");

@@ -76,7 +76,7 @@ std::error_code move_content(const fs::path& from, const fs::path& to) {
         // fs::copy reports a full disk or an exceeded quota as EIO, so another write finds the
         // cause.
         const int cause =
-            totem::host::write_synced(to / ".probe", std::string(kProbeBytes, 'x'), {});
+            totem::host::write_synced(to / ".probe", std::string(kProbeBytes, 'x'), {}).error_or(0);
         std::error_code ignored;
         fs::remove_all(to, ignored);
         return cause == ENOSPC || cause == EDQUOT ? std::error_code(cause, std::generic_category())

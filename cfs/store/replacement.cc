@@ -78,8 +78,8 @@ Sentence move_to_backups(const SqliteOptions& options) {
         moved =
             moved && (std::rename(from.c_str(), (saved + suffix).c_str()) == 0 || errno == ENOENT);
     }
-    if (!moved || totem::host::sync_directory_of(saved) != 0 ||
-        totem::host::sync_directory_of(options.path) != 0) {
+    if (!moved || !totem::host::sync_directory_of(saved) ||
+        !totem::host::sync_directory_of(options.path)) {
         return std::unexpected{sqlite::system_error(options.path, "cannot be moved to " + saved)};
     }
     ::utimensat(AT_FDCWD, saved.c_str(), nullptr, 0);  // backups are ordered by this time

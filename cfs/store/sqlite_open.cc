@@ -146,8 +146,7 @@ std::optional<StoreError> create(const std::string& path) {
     if (!sync_file(fresh)) {
         return system_error(fresh, "cannot be synced to disk");
     }
-    if (std::rename(fresh.c_str(), path.c_str()) != 0 ||
-        totem::host::sync_directory_of(path) != 0) {
+    if (std::rename(fresh.c_str(), path.c_str()) != 0 || !totem::host::sync_directory_of(path)) {
         return system_error(path, "cannot be put in place");
     }
     return std::nullopt;
@@ -231,7 +230,7 @@ StoreError system_error(const std::string& path, std::string_view what) {
 }
 
 bool sync_file(const std::string& path) {
-    return totem::host::sync_path(path) == 0 && totem::host::sync_directory_of(path) == 0;
+    return totem::host::sync_path(path) && totem::host::sync_directory_of(path);
 }
 
 bool create_private_file(const std::string& path) {
@@ -269,7 +268,7 @@ std::optional<StoreError> make_durable(Database& database, const std::string& pa
     errno = 0;
     // A copy-on-write filesystem needs room even to write the same bytes again.
     if (const int code = write_log_again(database.get());
-        code != SQLITE_OK || totem::host::sync_directory_of(path) != 0) {
+        code != SQLITE_OK || !totem::host::sync_directory_of(path)) {
         const bool full = code == SQLITE_FULL || means_full(errno);
         return StoreError{
             full ? StoreErrorKind::kNoSpace : StoreErrorKind::kFailed,

@@ -25,32 +25,33 @@ namespace fs = std::filesystem;
 constexpr std::string_view kReason = "before-restore";
 constexpr std::string_view kFileName = "config.db";
 
-membership::Error make_private_directory(const fs::path& path) {
+Result<void> make_private_directory(const fs::path& path) {
     if ((::mkdir(path.c_str(), S_IRWXU) == 0 || errno == EEXIST) &&
-        totem::host::sync_directory_of(path) == 0) {
-        return std::nullopt;
+        totem::host::sync_directory_of(path)) {
+        return {};
     }
-    return "cannot create '" + path.string() + "' - " + std::generic_category().message(errno);
+    return std::unexpected{"cannot create '" + path.string() + "' - " +
+                           std::generic_category().message(errno)};
 }
 
-membership::Error write_database(const cfs::TreeView& tree, const fs::path& path) {
+Result<void> write_database(const cfs::TreeView& tree, const fs::path& path) {
     cfs::DatabaseDraft draft(path);
     auto failure = draft.write(tree, cfs::DatabaseDraft::Purpose::kBackup);
     failure = failure ? failure : draft.publish(false);
-    return failure ? membership::Error(failure->text) : std::nullopt;
+    return failure ? std::unexpected{failure->text} : Result<void>{};
 }
 
 // The directory gets its name only when it is complete, so an interrupted run displaces no copy.
-membership::Error write_directory(const cfs::TreeView& tree, const fs::path& directory) {
+Result<void> write_directory(const cfs::TreeView& tree, const fs::path& directory) {
     const fs::path partial = directory.parent_path() / "partial";
     std::error_code ignored;  // what stays is private, and the next backup removes it
     fs::remove_all(partial, ignored);
-    membership::Error error = make_private_directory(directory.parent_path());
-    error = error ? error : make_private_directory(partial);
-    error = error ? error : write_database(tree, partial / kFileName);
-    error = error ? error : membership::rename_durably(partial, directory);
+    auto done = make_private_directory(directory.parent_path());
+    done = done ? make_private_directory(partial) : done;
+    done = done ? write_database(tree, partial / kFileName) : done;
+    done = done ? totem::host::rename_durably(partial, directory) : done;
     fs::remove_all(partial, ignored);
-    return error;
+    return done;
 }
 
 // A copy that the administrator has renamed is no longer ours to remove.
@@ -96,9 +97,8 @@ void remove_oldest(std::ostream& err, const fs::path& newest, const fs::path& in
 }  // namespace
 }  // namespace undo_copy
 
-totem::Result<std::filesystem::path> save_undo_copy(const Context& context,
-                                                    const cfs::TreeView& tree,
-                                                    const std::filesystem::path& in_use) {
+Result<std::filesystem::path> save_undo_copy(const Context& context, const cfs::TreeView& tree,
+                                             const std::filesystem::path& in_use) {
     // All commands that make a backup in that directory hold it.
     const auto lock = LocalLock::take(context.lock_path);
     if (!lock) {
@@ -106,8 +106,8 @@ totem::Result<std::filesystem::path> save_undo_copy(const Context& context,
     }
     const std::filesystem::path directory = membership::LocalState(context, context.key_path)
                                                 .new_backup_path(std::string(undo_copy::kReason));
-    if (auto error = undo_copy::write_directory(tree, directory)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto done = undo_copy::write_directory(tree, directory); !done) {
+        return std::unexpected{done.error()};
     }
     std::filesystem::path file = directory / undo_copy::kFileName;
     undo_copy::remove_oldest(context.err, file, in_use);

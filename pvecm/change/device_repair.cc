@@ -11,7 +11,6 @@
 #include "pvecm/change/qdevice_tools.h"
 #include "pvecm/change/review.h"
 #include "pvecm/change/staged_change.h"
-#include "pvecm/error.h"
 #include "totem/config/device.h"
 #include "totem/core/quoting.h"
 #include "totem/process/wait_until.h"
@@ -67,36 +66,38 @@ class DeviceRepair {
                  const std::optional<FreshJoin>& join)
         : context_(context), steps_(steps), key_only_(key_only), join_(join) {}
 
-    [[nodiscard]] Error run() {
+    [[nodiscard]] Result<void> run() {
         StagedChange change{context_, "qdevice repair"};
         const auto cluster = ClusterNodes::read(context_);
         auto draft = cluster ? ConfigChange::begin(context_) : std::unexpected{cluster.error()};
         const auto seen =
             draft ? observe(context_, cluster->config) : std::unexpected{draft.error()};
         if (!seen) {
-            return seen.error();
+            return std::unexpected{seen.error()};
         }
         const auto file = layout_of(context_, draft->text());
         if (device_kind(draft->config()) == totem::config::DeviceKind::kNone) {
-            return "No QDevice configured! To add one: pvecm qdevice setup ADDRESS";
+            return std::unexpected{
+                "No QDevice configured! To add one: pvecm qdevice setup ADDRESS"};
         }
         if (const auto why = why_device_is_manual(file)) {
-            return manual_device_text(*why);
+            return std::unexpected{manual_device_text(*why)};
         }
         // Without quorum there is no lock, and starting the daemons may bring quorum back.
-        if (change.lock_error() && seen->writable) {
-            return change.lock_error();
+        if (!change.locked() && seen->writable) {
+            return change.locked();
         }
         const auto request = plan_device_repair(file, draft->config().totem.config_version);
         all_online_ = cluster->offline.empty();
         reach_members(*cluster, resumes_device(request));
         share_certificates(draft->config());
         if (!qnetd_node_.empty()) {
-            return failures_ + "The QDevice stays paused, because qnetd's host is the node " +
-                   qnetd_node_ +
-                   ". Its vote would be lost with that node.\nTo move it to a machine outside the "
-                   "cluster, run: pvecm qdevice setup ADDRESS -force\nTo do without it, run: pvecm "
-                   "qdevice remove";
+            return std::unexpected{
+                failures_ + "The QDevice stays paused, because qnetd's host is the node " +
+                qnetd_node_ +
+                ". Its vote would be lost with that node.\nTo move it to a machine outside the "
+                "cluster, run: pvecm qdevice setup ADDRESS -force\nTo do without it, run: pvecm "
+                "qdevice remove"};
         }
         if (request.to.device_votes != 0) {
             check_packages();
@@ -105,9 +106,9 @@ class DeviceRepair {
         follow_file();
         if (failures_.empty()) {
             change.finish();
-            return std::nullopt;
+            return {};
         }
-        return failures_ + "When that is mended, run: pvecm qdevice repair";
+        return std::unexpected{failures_ + "When that is mended, run: pvecm qdevice repair"};
     }
 
   private:
@@ -120,16 +121,16 @@ class DeviceRepair {
         bool has_vote = false;
     };
 
-    void note(const Error& error) { failures_ += error ? *error + '\n' : ""; }
+    void note(const Result<void>& done) { failures_ += done ? "" : done.error() + '\n'; }
 
     // None after a failure, which it notes.
     std::optional<Message> call(RemoteHost& session, const char* step, Message request = {}) {
         request.set("step", step);
         Reply reply = session.call("qdevice", std::move(request), kDeviceStepTimeout);
         const bool is_old = !reply && reply.error().contains("unknown step");
-        note(reply    ? Error{}
-             : is_old ? session.name() + " has an older Quorate. Upgrade it"
-                      : reply.error());
+        note(reply ? Result<void>{}
+                   : std::unexpected{is_old ? session.name() + " has an older Quorate. Upgrade it"
+                                            : reply.error()});
         return reply ? std::optional{std::move(*reply)} : std::nullopt;
     }
 
@@ -138,7 +139,7 @@ class DeviceRepair {
             return join_->session;
         }
         auto session = log_in_to_member(context_, cluster, node, {.key_only = key_only_});
-        note(session ? Error{} : session.error());
+        note(session ? Result<void>{} : std::unexpected{session.error()});
         return session ? &sessions_.emplace_back(std::move(*session)) : nullptr;
     }
 
@@ -151,7 +152,7 @@ class DeviceRepair {
             qnetd_node_ = listed_qnetd_node(cluster);
         }
         for (const totem::config::ResolvedNode& node : cluster.nodes) {
-            const bool offline = std::ranges::count(cluster.offline, node.id) != 0;
+            const bool offline = std::ranges::contains(cluster.offline, node.id);
             RemoteHost* session = offline ? nullptr : log_in(cluster, node);
             const auto state =
                 session != nullptr ? call(*session, "inspect", inspection) : std::nullopt;
@@ -181,10 +182,11 @@ class DeviceRepair {
             return;
         }
         if (!donor->has_certificates) {
-            note(failures_.empty() ? "no member has the QDevice's certificates. If they are lost, "
-                                     "make new ones: " +
-                                         new_setup_command(config)
-                                   : "no member that was reached has the QDevice's certificates");
+            note(std::unexpected{
+                failures_.empty() ? "no member has the QDevice's certificates. If they are lost, "
+                                    "make new ones: " +
+                                        new_setup_command(config)
+                                  : "no member that was reached has the QDevice's certificates"});
             return;
         }
         for (Reached& member : members_) {
@@ -205,45 +207,46 @@ class DeviceRepair {
     void check_packages() {
         for (const Reached& member : members_) {
             if (!member.has_package) {
-                note(member.name + ": install the package corosync-qdevice there");
+                note(std::unexpected{member.name + ": install the package corosync-qdevice there"});
             }
         }
     }
 
-    Error change_file(StagedChange& change, ConfigChange& draft,
-                      const reconfig::change::Request& request) {
+    Result<void> change_file(StagedChange& change, ConfigChange& draft,
+                             const reconfig::change::Request& request) {
         const bool resumes = resumes_device(request);
         // A device that is expected but does not vote would keep `pvecm expected` from helping.
         if (resumes && !failures_.empty()) {
-            return "The QDevice stays paused.";
+            return std::unexpected{"The QDevice stays paused."};
         }
         if (!request.written) {
             switch_device(draft, request.to);
         }
-        Error error = change.plan(draft, {.request = request});
-        error = error || !resumes ? error : why_qnetd_cannot_vote(draft.config());
-        if (error && !request.written) {
-            return *error +
-                   (all_online_ ? ""
-                                : "\nStart that node. If it is gone for good, remove it with pvecm "
-                                  "delnode.") +
-                   (resumes ? "\nThe QDevice stays paused." : "\nThe QDevice is not paused yet.");
+        auto done = change.plan(draft, {.request = request});
+        done = !done || !resumes ? done : check_qnetd_can_vote(draft.config());
+        if (!done && !request.written) {
+            return std::unexpected{
+                done.error() +
+                (all_online_ ? ""
+                             : "\nStart that node. If it is gone for good, remove it with pvecm "
+                               "delnode.") +
+                (resumes ? "\nThe QDevice stays paused." : "\nThe QDevice is not paused yet.")};
         }
-        if (!error && !request.written) {
+        if (done && !request.written) {
             step(resumes ? "resuming the QDevice" : "pausing the QDevice");
         }
-        error = error ? error : change.run();
-        if (!error && resumes) {
+        done = done ? change.run() : done;
+        if (done && resumes) {
             step("After a join through Proxmox's web interface, run: pvecm qdevice repair");
         }
-        return error;
+        return done;
     }
 
     // The file that this node has installed decides, as it would at a boot.
     void follow_file() {
         const auto config = installed_config(context_);
         if (!config) {
-            note(config.error());
+            note(std::unexpected{config.error()});
             return;
         }
         const bool paused = config->quorum.device.model.empty();
@@ -253,8 +256,8 @@ class DeviceRepair {
             }
         }
         if (failures_.empty() && !paused && !all_get_device_vote(context_)) {
-            const Error silent = why_qnetd_cannot_vote(*config);
-            note(silent ? silent : await_device_votes(context_, qnetd_at({}, *config).port));
+            const auto can_vote = check_qnetd_can_vote(*config);
+            note(can_vote ? await_device_votes(context_, qnetd_at({}, *config).port) : can_vote);
         }
         if (failures_.empty()) {
             step(result_text(*config));
@@ -278,19 +281,20 @@ class DeviceRepair {
         return device_tls(config) != totem::config::DeviceTls::kOff;
     }
 
-    static Error why_qnetd_cannot_vote(const totem::config::ClusterConfig& config) {
+    static Result<void> check_qnetd_can_vote(const totem::config::ClusterConfig& config) {
         const QnetdAddress qnetd = qnetd_at(device_net_option(config, "host"), config);
-        if (const Error why = check_qnetd_answers(qnetd)) {
-            return "cannot reach qnetd on " + totem::printable_text(qnetd.host) + ": " + *why +
-                   "\nIf qnetd is gone for good, run: pvecm qdevice remove";
+        if (const auto answers = check_qnetd_answers(qnetd); !answers) {
+            return std::unexpected{"cannot reach qnetd on " + totem::printable_text(qnetd.host) +
+                                   ": " + answers.error() +
+                                   "\nIf qnetd is gone for good, run: pvecm qdevice remove"};
         }
         // A database that was made by hand may name its authority otherwise.
         const auto authority = uses_tls(config) ? device_authority() : std::nullopt;
-        if (authority && check_qnetd(qnetd, *authority) == kQnetdHasOtherDatabase) {
-            return std::string{kQnetdHasOtherDatabase} +
-                   ". Make new certificates: " + new_setup_command(config);
+        if (authority && check_qnetd(qnetd, *authority).error_or("") == kQnetdHasOtherDatabase) {
+            return std::unexpected{std::string{kQnetdHasOtherDatabase} +
+                                   ". Make new certificates: " + new_setup_command(config)};
         }
-        return std::nullopt;
+        return {};
     }
 
     void step(const std::string& line) { steps_ << line << '\n' << std::flush; }
@@ -308,7 +312,7 @@ class DeviceRepair {
 
 }  // namespace
 
-std::optional<std::string> repair_device(Context& context, std::ostream& steps) {
+Result<void> repair_device(Context& context, std::ostream& steps) {
     return DeviceRepair(context, steps, false, {}).run();
 }
 
@@ -323,9 +327,9 @@ void fit_device_to_nodes(Context& context, std::ostream& steps,
     const auto file = layout_of(context, *text);
     const auto why = why_device_is_manual(file);
     if (!why) {
-        if (const auto error = DeviceRepair(context, steps, true, join).run()) {
+        if (const auto done = DeviceRepair(context, steps, true, join).run(); !done) {
             context.err << "the node list is changed, but the QDevice's repair is unfinished:\n"
-                        << *error << '\n';
+                        << done.error() << '\n';
         }
     } else if (reconfig::change::needs_device_by_hand(file)) {
         context.err << manual_device_text(*why) << '\n';
@@ -351,29 +355,31 @@ bool start_device_with(Context& context, const Message& files) {
         return false;
     }
     if (device_tls(*config) != totem::config::DeviceTls::kOff &&
-        (!files.has("certificates") || write_device_store(files))) {
+        (!files.has("certificates") || !write_device_store(files))) {
         return false;
     }
-    return !context.daemons.start(Daemon::kQdevice);
+    return context.daemons.start(Daemon::kQdevice).has_value();
 }
 
 bool device_votes_for_all(const View& view) {
     return std::ranges::all_of(view.members, gets_device_vote);
 }
 
-std::optional<std::string> await_device_votes(Context& context, const std::string& port) {
+Result<void> await_device_votes(Context& context, const std::string& port) {
     if (totem::process::wait_until([&] { return all_get_device_vote(context); },
                                    std::chrono::seconds{30})) {
-        return std::nullopt;
+        return {};
     }
     if (const auto view = context.cluster.look(); view && device_may_wait(*view)) {
-        return "The QDevice does not vote for every node. Where 'corosync-qdevice-tool -sv' says "
-               "Connected, it waits for qnetd's decision. Is a node that was removed still "
-               "switched on? Then switch it off, and restart nothing before: it could get the "
-               "vote, and both sides would write";
+        return std::unexpected{
+            "The QDevice does not vote for every node. Where 'corosync-qdevice-tool -sv' says "
+            "Connected, it waits for qnetd's decision. Is a node that was removed still "
+            "switched on? Then switch it off, and restart nothing before: it could get the "
+            "vote, and both sides would write"};
     }
-    return "The QDevice is configured, but does not vote for every node. Check that TCP port " +
-           totem::printable_text(port) + " is open; corosync-qdevice-tool -s has details";
+    return std::unexpected{
+        "The QDevice is configured, but does not vote for every node. Check that TCP port " +
+        totem::printable_text(port) + " is open; corosync-qdevice-tool -s has details"};
 }
 
 }  // namespace pvecm

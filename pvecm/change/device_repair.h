@@ -19,8 +19,8 @@ struct FreshJoin {
     bool took_certificates = false;  // otherwise any that it has are another cluster's
 };
 
-// Prints a line for each change, and the result. Returns the error.
-[[nodiscard]] std::optional<std::string> repair_device(Context& context, std::ostream& steps);
+// Prints a line for each change, and the result.
+[[nodiscard]] Result<void> repair_device(Context& context, std::ostream& steps);
 
 // The same after the node list has changed, if the cluster has a device. ssh asks nothing. Since
 // the command has done its job by then, what is left to do is only a warning.
@@ -36,8 +36,7 @@ void fit_device_to_nodes(Context& context, std::ostream& steps,
 [[nodiscard]] bool start_device_with(Context& context, const Message& files);
 
 [[nodiscard]] bool device_votes_for_all(const View& view);
-// Waits for that. Returns the error.
-[[nodiscard]] std::optional<std::string> await_device_votes(Context& context,
-                                                            const std::string& port);
+// Waits for that.
+[[nodiscard]] Result<void> await_device_votes(Context& context, const std::string& port);
 
 }  // namespace pvecm

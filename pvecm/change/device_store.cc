@@ -6,9 +6,9 @@
 
 #include "pvecm/config_change.h"
 #include "pvecm/membership/local_state.h"
-#include "pvecm/new_file.h"
 #include "pvecm/system/run_program.h"
 #include "totem/host/config_file.h"
+#include "totem/host/durable_file.h"
 
 namespace pvecm {
 
@@ -22,22 +22,21 @@ bool store_has(const char* name) {
     return !error && size != 0;
 }
 
-std::optional<std::string> delete_store_directory(const std::string& path) {
+Result<void> delete_store_directory(const std::string& path) {
     std::error_code error;
     std::filesystem::remove_all(path, error);
-    return error ? std::optional{"cannot remove '" + path + "' - " + error.message()}
-                 : std::nullopt;
+    return error ? std::unexpected{"cannot remove '" + path + "' - " + error.message()}
+                 : Result<void>{};
 }
 
-std::optional<std::string> fill_store_directory(const std::filesystem::path& directory,
-                                                const Message& files) {
+Result<void> fill_store_directory(const std::filesystem::path& directory, const Message& files) {
     std::error_code code;
     std::filesystem::create_directories(directory, code);
     if (!code) {
         std::filesystem::permissions(directory, std::filesystem::perms::owner_all, code);
     }
     if (code) {
-        return "cannot create '" + directory.string() + "' - " + code.message();
+        return std::unexpected{"cannot create '" + directory.string() + "' - " + code.message()};
     }
     for (const auto& [field, bytes] : files.fields()) {
         if (!field.starts_with(kStoreFileField)) {
@@ -45,13 +44,13 @@ std::optional<std::string> fill_store_directory(const std::filesystem::path& dir
         }
         const std::string name = field.substr(kStoreFileField.size());
         if (name.contains('/')) {
-            return "the certificate database has a file with a '/' in its name";
+            return std::unexpected{"the certificate database has a file with a '/' in its name"};
         }
-        if (auto error = create_file(directory / name, 0600, std::as_bytes(std::span{bytes}))) {
-            return error;
+        if (auto done = totem::host::create_file(directory / name, 0600, bytes); !done) {
+            return done;
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace
@@ -93,21 +92,23 @@ Reply read_device_store() {
     return files;
 }
 
-std::optional<std::string> write_device_store(const Message& files) {
+Result<void> write_device_store(const Message& files) {
     const std::string fresh = std::string{kDeviceStore} + ".pvecm-new";
     const std::string old = std::string{kDeviceStore} + ".pvecm-old";
-    auto error = delete_store_directory(fresh);
-    error = error ? error : delete_store_directory(old);
-    error = error ? error : fill_store_directory(fresh, files);
-    error = error || !has_device_store() ? error : membership::rename_durably(kDeviceStore, old);
-    error = error ? error : membership::rename_durably(fresh, kDeviceStore);
+    auto done = delete_store_directory(fresh);
+    done = done ? delete_store_directory(old) : done;
+    done = done ? fill_store_directory(fresh, files) : done;
+    done = !done || !has_device_store() ? done : totem::host::rename_durably(kDeviceStore, old);
+    done = done ? totem::host::rename_durably(fresh, kDeviceStore) : done;
     // The directories above it may be new too.
     for (const std::string& path : {std::string{kDeviceDirectory} + "/net", {kDeviceDirectory}}) {
-        if (const int failed = error ? 0 : totem::host::sync_directory_of(path)) {
-            error = "cannot sync '" + path + "' - " + std::generic_category().message(failed);
+        if (const auto synced = done ? totem::host::sync_directory_of(path) : Result<void, int>{};
+            !synced) {
+            done = std::unexpected{"cannot sync '" + path + "' - " +
+                                   std::generic_category().message(synced.error())};
         }
     }
-    return error ? error : delete_store_directory(old);
+    return done ? delete_store_directory(old) : done;
 }
 
 }  // namespace pvecm

@@ -23,8 +23,7 @@ inline constexpr const char* kDeviceStore = "/etc/corosync/qdevice/net/nssdb";
 // Each file is a field, whose name starts with "file:". The field "certificates" is set if they are
 // a whole database.
 [[nodiscard]] Reply read_device_store();
-// Replaces the database with those fields of `files`. A power cut leaves no part of one. Returns
-// the error.
-[[nodiscard]] std::optional<std::string> write_device_store(const Message& files);
+// Replaces the database with those fields of `files`. A power cut leaves no part of one.
+[[nodiscard]] totem::Result<void> write_device_store(const Message& files);
 
 }  // namespace pvecm

@@ -66,48 +66,49 @@ Links::Links(Context& context, Verb verb, std::uint8_t link, bool force)
       change_(context, link_subject(verb, link)),
       options_{.request = {.force = force}} {}
 
-Error Links::run(const std::vector<std::string>& assignments,
-                 std::optional<std::uint8_t> priority) {
+Result<void> Links::run(const std::vector<std::string>& assignments,
+                        std::optional<std::uint8_t> priority) {
     priority_ = priority;
-    if (Error error = load()) {
-        return error;
+    if (auto done = load(); !done) {
+        return done;
     }
-    Error error = verb_ == Verb::kAdd      ? plan_add(assignments)
-                  : verb_ == Verb::kRemove ? plan_remove()
-                  : verb_ == Verb::kMove   ? plan_move(assignments)
-                                           : std::nullopt;
+    auto done = verb_ == Verb::kAdd      ? plan_add(assignments)
+                : verb_ == Verb::kRemove ? plan_remove()
+                : verb_ == Verb::kMove   ? plan_move(assignments)
+                                         : Result<void>{};
     set_priority(draft_->editor());
-    error = error ? error : change_.plan(*draft_, options_);
-    error = error ? error : check_steps_are_live();
-    error = error ? error : change_.run();
-    if (!error) {
+    done = done ? change_.plan(*draft_, options_) : done;
+    done = done ? check_steps_are_live() : done;
+    done = done ? change_.run() : done;
+    if (done) {
         change_.finish();
     }
-    return error;
+    return done;
 }
 
-Error Links::load() {
+Result<void> Links::load() {
     auto draft = ConfigChange::begin(context_);
     const auto view = context_.cluster.look();
     if (!draft || !view) {
-        return draft ? view.error().text : draft.error();
+        return std::unexpected{draft ? view.error().text : draft.error()};
     }
     draft_.emplace(std::move(*draft));
     config_ = draft_->config();
     nodes_ = nodes_of(context_, draft_->text());
     const auto self = std::ranges::find(nodes_, view->self, &config::ResolvedNode::id);
     if (self == nodes_.end() || config_.nodes_are_members) {
-        return "pvecm link needs a nodelist that totemd accepts: pvecm config check " +
-               context_.shared_config_path;
+        return std::unexpected{
+            "pvecm link needs a nodelist that totemd accepts: pvecm config check " +
+            context_.shared_config_path};
     }
     own_position_ = self->pos;
-    const bool exists = std::ranges::count(config_.networks, link_) != 0;
+    const bool exists = std::ranges::contains(config_.networks, link_);
     options_.request.written =
         interrupted_ && ((verb_ == Verb::kAdd && exists) || (verb_ == Verb::kRemove && !exists));
     if (!options_.request.written && exists == (verb_ == Verb::kAdd)) {
-        return "link " + std::to_string(link_) +
-               (exists ? " exists already. pvecm link move changes its addresses"
-                       : " does not exist. totemctl cfg -s lists the links");
+        return std::unexpected{"link " + std::to_string(link_) +
+                               (exists ? " exists already. pvecm link move changes its addresses"
+                                       : " does not exist. totemctl cfg -s lists the links")};
     }
     options_.stages[Stage::kOrigin] = draft_->text();
     // An id that is derived from an address would change with it.
@@ -117,10 +118,10 @@ Error Links::load() {
                                  std::to_string(raw(node.id)));
         }
     }
-    return std::nullopt;
+    return {};
 }
 
-Error Links::assign(const std::vector<std::string>& words, Addresses& addresses) {
+Result<void> Links::assign(const std::vector<std::string>& words, Addresses& addresses) {
     Addresses given;
     for (const std::string& word : words) {
         const auto equals = word.find('=');
@@ -128,17 +129,19 @@ Error Links::assign(const std::vector<std::string>& words, Addresses& addresses)
         const auto [address, priority] =
             equals == std::string::npos ? LinkOption{} : parse_link(word.substr(equals + 1));
         if (address.empty()) {
-            return "'" + word + "' is not NODE=ADDRESS, such as " + label_of(nodes_.front()) +
-                   "=192.0.2.1";
+            return std::unexpected{"'" + word + "' is not NODE=ADDRESS, such as " +
+                                   label_of(nodes_.front()) + "=192.0.2.1"};
         }
         const auto node = std::ranges::find(nodes_, name, label_of);
         if (node == nodes_.end() || !given.emplace(node->pos, address).second) {
-            return "node '" + name +
-                   (node == nodes_.end() ? "' is not in the cluster; pvecm nodes lists them"
-                                         : "' is given twice");
+            return std::unexpected{"node '" + name +
+                                   (node == nodes_.end()
+                                        ? "' is not in the cluster; pvecm nodes lists them"
+                                        : "' is given twice")};
         }
         if (priority && priority_.value_or(*priority) != *priority) {
-            return "'" + word + "' gives a second priority. A link has one, for all nodes";
+            return std::unexpected{"'" + word +
+                                   "' gives a second priority. A link has one, for all nodes"};
         }
         priority_ = priority ? priority : priority_;
         addresses[node->pos] = address;
@@ -146,19 +149,20 @@ Error Links::assign(const std::vector<std::string>& words, Addresses& addresses)
     return check_complete(addresses);
 }
 
-Error Links::check_complete(const Addresses& addresses) {
+Result<void> Links::check_complete(const Addresses& addresses) {
     for (const config::ResolvedNode& node : nodes_) {
         if (!addresses.contains(node.pos)) {
-            return "every node needs an address: " + label_of(node) + "=ADDRESS is missing";
+            return std::unexpected{"every node needs an address: " + label_of(node) +
+                                   "=ADDRESS is missing"};
         }
     }
     const auto own = config::IpAddress::parse(addresses.at(own_position_));
     if (own && !options_.request.force &&
         !is_local_address(context_.host.facts_for(config_), *own)) {
-        return "cannot use IP '" + addresses.at(own_position_) +
-               "': configure it on this node first";
+        return std::unexpected{"cannot use IP '" + addresses.at(own_position_) +
+                               "': configure it on this node first"};
     }
-    return std::nullopt;
+    return {};
 }
 
 Links::Addresses Links::addresses_on(std::uint8_t link) const {
@@ -171,24 +175,24 @@ Links::Addresses Links::addresses_on(std::uint8_t link) const {
     return addresses;
 }
 
-Error Links::plan_add(const std::vector<std::string>& assignments) {
+Result<void> Links::plan_add(const std::vector<std::string>& assignments) {
     Addresses addresses;
-    if (Error error = assign(assignments, addresses)) {
-        return error;
+    if (auto done = assign(assignments, addresses); !done) {
+        return done;
     }
     for (const config::NodeConfig& node : config_.nodes) {
         const auto same =
             std::ranges::find(node.addresses, addresses.at(node.pos), &config::RingAddress::text);
         if (same != node.addresses.end() && same->link != link_ && !options_.request.force) {
-            return shared_address_error(same->link, link_, same->text);
+            return std::unexpected{shared_address_error(same->link, link_, same->text)};
         }
     }
     options_.request.tested_link = totem::LinkId{link_};
     ConfigEditor& editor = draft_->editor();
     if (options_.request.written) {
         if (addresses != addresses_on(link_)) {
-            return "link " + std::to_string(link_) +
-                   " exists already. pvecm link move changes its addresses";
+            return std::unexpected{"link " + std::to_string(link_) +
+                                   " exists already. pvecm link move changes its addresses"};
         }
         ConfigEditor origin = editor;
         drop_link(origin, link_);
@@ -203,13 +207,13 @@ Error Links::plan_add(const std::vector<std::string>& assignments) {
                             [](const auto& one) { return !one.bindnetaddr.empty(); })) {
         editor.set(interface_path(link_) + ".bindnetaddr", addresses.at(own_position_));
     }
-    return std::nullopt;
+    return {};
 }
 
-Error Links::plan_remove() {
+Result<void> Links::plan_remove() {
     if (!options_.request.written && config_.networks.size() == 1) {
-        return "link " + std::to_string(link_) +
-               " is the only one. pvecm link move changes its addresses";
+        return std::unexpected{"link " + std::to_string(link_) +
+                               " is the only one. pvecm link move changes its addresses"};
     }
     drop_link(draft_->editor(), link_);
     // corosync can run the file again, but refuses a priority on udp and udpu.
@@ -219,15 +223,15 @@ Error Links::plan_remove() {
             draft_->editor().remove_key(interface_path(link) + ".knet_link_priority");
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 // A reload must leave one network unchanged. So if there is only one, a spare link with the new
 // addresses and another port carries the ring while the addresses of `link_` change.
-Error Links::plan_move(const std::vector<std::string>& assignments) {
+Result<void> Links::plan_move(const std::vector<std::string>& assignments) {
     Addresses addresses = addresses_on(link_);
-    if (Error error = assign(assignments, addresses)) {
-        return error;
+    if (auto done = assign(assignments, addresses); !done) {
+        return done;
     }
     options_.request.tested_link = totem::LinkId{link_};
     const bool moved = addresses == addresses_on(link_);
@@ -240,30 +244,31 @@ Error Links::plan_move(const std::vector<std::string>& assignments) {
     const ConfigEditor origin = editor;
     set_addresses(editor, link_, addresses);
     if (config_.networks.size() != 1 && !has_spare) {
-        return std::nullopt;
+        return {};
     }
     options_.before_write = [this](Stage stage) { announce(stage); };
-    Error error = set_stage(Stage::kSpareAdded, with_spare_link(origin, addresses));
-    error = error ? error : set_stage(Stage::kMoved, with_spare_link(editor, addresses));
-    return error || !has_spare || moved ? error : set_stage(Stage::kOrigin, origin);
+    auto done = set_stage(Stage::kSpareAdded, with_spare_link(origin, addresses));
+    done = done ? set_stage(Stage::kMoved, with_spare_link(editor, addresses)) : done;
+    return !done || !has_spare || moved ? done : set_stage(Stage::kOrigin, origin);
 }
 
-Error Links::check_steps_are_live() {
+Result<void> Links::check_steps_are_live() {
     const auto target = draft_->preview();
     if (!target) {
-        return target.error();
+        return std::unexpected{target.error()};
     }
     options_.stages[Stage::kTarget] = target->text;
     const std::string* before = &draft_->text();
     for (const reconfig::change::Write& step : change_.steps()) {
         const std::string& after = options_.stages.at(step.stage);
         if (const auto review = review_step(context_, *before, after); review.needs_restart()) {
-            return report_text({review}, false) +
-                   "This needs a restart: edit the file and use pvecm config apply";
+            return std::unexpected{
+                report_text({review}, false) +
+                "This needs a restart: edit the file and use pvecm config apply"};
         }
         before = &after;
     }
-    return std::nullopt;
+    return {};
 }
 
 void Links::set_addresses(Editor& editor, std::uint8_t link, const Addresses& addresses) const {
@@ -325,16 +330,16 @@ Links::Editor Links::with_spare_link(Editor editor, const Addresses& addresses) 
 }
 
 // The origin is set only when an interrupted run has left it behind.
-Error Links::set_stage(Stage stage, const Editor& editor) {
+Result<void> Links::set_stage(Stage stage, const Editor& editor) {
     const auto text = editor.text();
     if (!text) {
-        return text.error();
+        return std::unexpected{text.error()};
     }
     options_.stages[stage] = *text;
     if (stage == Stage::kOrigin) {
         options_.request.origin = layout_of(context_, *text);
     }
-    return std::nullopt;
+    return {};
 }
 
 void Links::announce(Stage stage) const {

@@ -10,7 +10,6 @@
 
 #include "pvecm/change/report.h"
 #include "pvecm/change/staged_change.h"
-#include "pvecm/error.h"
 
 namespace pvecm {
 
@@ -22,8 +21,8 @@ class Links {
     Links(Context& context, Verb verb, std::uint8_t link, bool force);
 
     // `assignments` are words of the form NODE=ADDRESS[,priority=N].
-    [[nodiscard]] Error run(const std::vector<std::string>& assignments,
-                            std::optional<std::uint8_t> priority);
+    [[nodiscard]] Result<void> run(const std::vector<std::string>& assignments,
+                                   std::optional<std::uint8_t> priority);
 
     // From the file before the first step to the file after the last.
     [[nodiscard]] ConfigReport report();
@@ -32,23 +31,23 @@ class Links {
     using Addresses = std::map<std::uint32_t, std::string>;  // by position in the nodelist
     using Editor = totem::config::ConfigEditor;
 
-    [[nodiscard]] Error load();
-    [[nodiscard]] Error assign(const std::vector<std::string>& words, Addresses& addresses);
-    [[nodiscard]] Error check_complete(const Addresses& addresses);
+    [[nodiscard]] Result<void> load();
+    [[nodiscard]] Result<void> assign(const std::vector<std::string>& words, Addresses& addresses);
+    [[nodiscard]] Result<void> check_complete(const Addresses& addresses);
     [[nodiscard]] Addresses addresses_on(std::uint8_t link) const;
 
     // Each edits the draft into the target, and fills in `options_`.
-    [[nodiscard]] Error plan_add(const std::vector<std::string>& assignments);
-    [[nodiscard]] Error plan_remove();
-    [[nodiscard]] Error plan_move(const std::vector<std::string>& assignments);
-    [[nodiscard]] Error check_steps_are_live();
+    [[nodiscard]] Result<void> plan_add(const std::vector<std::string>& assignments);
+    [[nodiscard]] Result<void> plan_remove();
+    [[nodiscard]] Result<void> plan_move(const std::vector<std::string>& assignments);
+    [[nodiscard]] Result<void> check_steps_are_live();
 
     void set_addresses(Editor& editor, std::uint8_t link, const Addresses& addresses) const;
     void set_priority(Editor& editor) const;
     void ensure_section(Editor& editor, std::uint8_t link) const;
     void drop_link(Editor& editor, std::uint8_t link) const;
     [[nodiscard]] Editor with_spare_link(Editor editor, const Addresses& addresses) const;
-    [[nodiscard]] Error set_stage(reconfig::change::Stage stage, const Editor& editor);
+    [[nodiscard]] Result<void> set_stage(reconfig::change::Stage stage, const Editor& editor);
     void announce(reconfig::change::Stage stage) const;
 
     Context& context_;

@@ -4,11 +4,11 @@
 
 #include "pvecm/change/review.h"
 #include "pvecm/remote/node_login.h"
+#include "totem/core/parse_number.h"
 
 namespace pvecm {
 
 namespace config = totem::config;
-using totem::Result;
 
 namespace {
 
@@ -29,7 +29,7 @@ Result<std::vector<std::string>> ssh_targets(Context& context, const config::Res
     }
     const auto slash = std::min(network.find('/'), network.size() - 1);
     const auto subnet = config::IpAddress::parse(network.substr(0, slash));
-    const auto prefix = parse_decimal(network.substr(slash + 1));
+    const auto prefix = totem::parse_number<std::uint64_t>(network.substr(slash + 1));
     if (!subnet || !prefix || *prefix > (subnet->is_v4() ? 32U : 128U)) {
         return std::unexpected{"network: '" + network + "' is not a CIDR such as 192.0.2.0/24"};
     }
@@ -42,18 +42,18 @@ Result<std::vector<std::string>> ssh_targets(Context& context, const config::Res
     return std::vector{found->to_string()};
 }
 
-std::optional<std::string> check_identity(RemoteHost& reached, const ClusterNodes& cluster,
-                                          const config::ResolvedNode& node) {
+Result<void> check_identity(RemoteHost& reached, const ClusterNodes& cluster,
+                            const config::ResolvedNode& node) {
     const Reply identity = reached.call("node-identity");
     if (!identity) {
-        return identity.error();
+        return std::unexpected{identity.error()};
     }
     if (identity->text("cluster") != cluster.config.totem.cluster_name ||
         identity->number("id") != raw(node.id)) {
-        return "ssh to " + reached.name() + " reaches a machine that is not node " +
-               label_of(node) + " of this cluster";
+        return std::unexpected{"ssh to " + reached.name() + " reaches a machine that is not node " +
+                               label_of(node) + " of this cluster"};
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace

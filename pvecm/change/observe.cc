@@ -9,6 +9,7 @@
 #include "pvecm/remote/message.h"
 #include "totem/config/device.h"
 #include "totem/config/quorum_check.h"
+#include "totem/core/parse_number.h"
 
 namespace pvecm {
 
@@ -30,7 +31,7 @@ bool status_lists(const nlohmann::json& status, const char* field, totem::NodeId
 
 std::optional<std::uint64_t> number_at(const MapKeys& keys, const std::string& key) {
     const auto found = keys.find(key);
-    return found == keys.end() ? std::nullopt : parse_decimal(found->second);
+    return found == keys.end() ? std::nullopt : totem::parse_number<std::uint64_t>(found->second);
 }
 
 std::set<totem::LinkId> working_links(const MapKeys& paths, bool knet, totem::NodeId node) {
@@ -83,7 +84,7 @@ change::Layout layout_of(Context& context, const std::string& text) {
     return layout;
 }
 
-totem::Result<change::Observation> observe(Context& context, const config::ClusterConfig& running) {
+Result<change::Observation> observe(Context& context, const config::ClusterConfig& running) {
     // In this order, so that the votes are at least as new as the versions.
     const auto versions = context.cluster.keys("runtime.members.");
     const auto view = context.cluster.look();

@@ -3,6 +3,7 @@
 #include "pvecm/cfsd.h"
 #include "pvecm/lowered_votes.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -66,12 +67,9 @@ std::string sleep_obstacle_text(const Context& context, Obstacle::Kind kind,
 }  // namespace
 
 std::string names_text(const reconfig::change::Nodes& nodes, const NodeNames& names) {
-    std::string text;
-    for (const totem::NodeId node : nodes) {
-        text += text.empty() ? "" : ", ";
-        text += names.contains(node) ? names.at(node) : "node " + std::to_string(raw(node));
-    }
-    return text;
+    return totem::joined(nodes, ", ", [&](totem::NodeId node) {
+        return names.contains(node) ? names.at(node) : "node " + std::to_string(raw(node));
+    });
 }
 
 std::string obstacle_text(const Context& context, const Obstacle& obstacle,

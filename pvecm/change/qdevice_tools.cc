@@ -8,9 +8,9 @@
 
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/config_change.h"
-#include "pvecm/new_file.h"
 #include "pvecm/system/run_program.h"
 #include "totem/host/config_file.h"
+#include "totem/host/durable_file.h"
 #include "totem/process/child_process.h"
 
 namespace pvecm {
@@ -61,8 +61,8 @@ quiet corosync-qnetd-certutil -s -c "$request" -n "$name"
 result "$db/cluster-$name.crt"
 )";
 
-totem::Result<std::string> run_on_arbiter(const std::string& host, std::string_view script,
-                                          const std::string& input) {
+Result<std::string> run_on_arbiter(const std::string& host, std::string_view script,
+                                   const std::string& input) {
     const totem::net::FileDescriptor in(::memfd_create("in", MFD_CLOEXEC));
     const totem::net::FileDescriptor out(::memfd_create("out", MFD_CLOEXEC));
     if (!out.valid() || ::pwrite(in.get(), input.data(), input.size(), 0) != std::ssize(input)) {
@@ -105,14 +105,14 @@ Reply run_device_tool(std::vector<std::string> words, const std::string& input,
     const std::string file = std::string{kDeviceDirectory} + "/pvecm-input";
     words.insert(words.begin(), kDeviceTool);
     if (!input.empty()) {
-        remove_file(file);
-        if (auto error = create_file(file, 0600, std::as_bytes(std::span{input}))) {
-            return std::unexpected{std::move(*error)};
+        totem::host::remove_file(file);
+        if (const auto done = totem::host::create_file(file, 0600, input); !done) {
+            return std::unexpected{done.error()};
         }
         words.insert(words.end(), {"-c", file});
     }
     auto data = run_to_end(words, kDeviceToolTimeout);
-    remove_file(file);
+    totem::host::remove_file(file);
     if (data && !result.empty()) {
         data = read_text(std::string{kDeviceStore} + '/' + result);
     }
@@ -133,8 +133,8 @@ bool is_this_machine(Host& host, const std::string& name) {
     return std::ranges::any_of(
         numeric ? std::vector{*numeric} : host.look_up(name), [&](const auto& address) {
             return address.is_loopback() ||
-                   std::ranges::count(interfaces, address,
-                                      &totem::config::HostInterface::address) != 0;
+                   std::ranges::contains(interfaces, address,
+                                         &totem::config::HostInterface::address);
         });
 }
 
@@ -154,37 +154,36 @@ Reply inspect_device(Host& host, const std::string& qnetd) {
     return state;
 }
 
-Reply reply_of_step(const std::optional<std::string>& error) {
-    return error ? Reply{std::unexpected{*error}} : Message{};
-}
-
-std::optional<std::string> stop_device(Context& context) {
+Result<void> stop_device(Context& context) {
     Daemons& daemons = context.daemons;
     // Without its package, the unit is unknown and there is nothing to disable.
-    auto error = daemons.stop(Daemon::kQdevice);
-    error = error || !has_device_package() ? error : daemons.set_enabled(Daemon::kQdevice, false);
-    if (error || !daemons.is_running(Daemon::kRing)) {
-        return error;
+    auto done = daemons.stop(Daemon::kQdevice);
+    done = !done || !has_device_package() ? done : daemons.set_enabled(Daemon::kQdevice, false);
+    if (!done || !daemons.is_running(Daemon::kRing)) {
+        return done;
     }
     // The daemon exits when its device leaves the file, and systemd starts it again. It then
     // registers before it finds that there is no device, and leaves that registration behind.
-    const auto refused = context.cluster.unregister_device();
-    return refused ? std::optional{refused->text} : std::nullopt;
+    const auto ended = context.cluster.unregister_device();
+    return ended ? Result<void>{} : std::unexpected{ended.error().text};
 }
 
 Reply remove_device(Context& context) {
-    auto error = stop_device(context);
+    auto done = stop_device(context);
     std::error_code code;
-    if (!error &&
+    if (done &&
         std::filesystem::remove_all(kDeviceDirectory, code) == static_cast<std::uintmax_t>(-1)) {
-        error = std::string{"cannot remove "} + kDeviceDirectory + " - " + code.message();
+        done = std::unexpected{std::string{"cannot remove "} + kDeviceDirectory + " - " +
+                               code.message()};
     }
     // Without its certificates, the daemon does not vote again after a power cut.
-    if (const int failed = error ? 0 : totem::host::sync_directory_of(kDeviceDirectory)) {
-        error = std::string{"cannot sync the removal of "} + kDeviceDirectory + " - " +
-                std::generic_category().message(failed);
+    if (const auto synced =
+            done ? totem::host::sync_directory_of(kDeviceDirectory) : Result<void, int>{};
+        !synced) {
+        done = std::unexpected{std::string{"cannot sync the removal of "} + kDeviceDirectory +
+                               " - " + std::generic_category().message(synced.error())};
     }
-    return reply_of_step(error);
+    return reply_of(done);
 }
 
 Reply install_without_device(Context& context, const std::string& text) {
@@ -195,21 +194,20 @@ Reply install_without_device(Context& context, const std::string& text) {
     }
     const auto problems = examine_successor(context, *present, text, path).problems;
     // As a mere edit, the file would lose against a node that returns and gets the device's vote.
-    std::string error = problems.empty() ? totem::host::save_config_copy(
-                                               path, totem::host::committed_path(path), text)
-                                         : to_string(problems.front());
-    error = error.empty() ? totem::host::replace_config_file(path, text, "pvecm") : error;
-    return error.empty() ? Reply{Message{}} : std::unexpected{error};
+    const auto saved = problems.empty() ? totem::host::save_config_copy(
+                                              path, totem::host::committed_path(path), text)
+                                        : std::unexpected{to_string(problems.front())};
+    return reply_of(saved ? totem::host::replace_config_file(path, text, "pvecm") : saved);
 }
 
 }  // namespace
 
-totem::Result<std::string> qnetd_authority(const std::string& host) {
+Result<std::string> qnetd_authority(const std::string& host) {
     return run_on_arbiter(host, kAuthorityScript, {});
 }
 
-totem::Result<std::string> qnetd_sign(const std::string& host, const std::string& cluster_name,
-                                      const std::string& request) {
+Result<std::string> qnetd_sign(const std::string& host, const std::string& cluster_name,
+                               const std::string& request) {
     return run_on_arbiter(host, kSignScript, cluster_name + '\n' + request);
 }
 
@@ -230,10 +228,10 @@ Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*c
         return read_device_store();
     }
     if (step == "write-store") {
-        return reply_of_step(write_device_store(request));
+        return reply_of(write_device_store(request));
     }
     if (step == "stop") {
-        return reply_of_step(stop_device(context));
+        return reply_of(stop_device(context));
     }
     if (step == "unlist") {
         return install_without_device(context, data);
@@ -253,8 +251,8 @@ Reply answer_qdevice_step(Context& context, const Message& request, Channel& /*c
     if (step != "start") {
         return std::unexpected{"unknown step '" + step + '\''};
     }
-    const auto error = context.daemons.start(Daemon::kQdevice);
-    return reply_of_step(error ? error : context.daemons.set_enabled(Daemon::kQdevice, true));
+    const auto started = context.daemons.start(Daemon::kQdevice);
+    return reply_of(started ? context.daemons.set_enabled(Daemon::kQdevice, true) : started);
 }
 
 }  // namespace pvecm

@@ -10,7 +10,6 @@
 #include <fstream>
 #include <map>
 #include <ostream>
-#include <span>
 #include <sys/stat.h>
 #include <system_error>
 #include <thread>
@@ -18,9 +17,9 @@
 
 #include "pvecm/config_change.h"
 #include "pvecm/membership/node_directory.h"
-#include "pvecm/new_file.h"
 #include "pvecm/system/run_program.h"
 #include "totem/core/quoting.h"
+#include "totem/host/durable_file.h"
 
 namespace pvecm {
 
@@ -56,13 +55,14 @@ constexpr std::string_view kSignRequest = R"(
 certutil -C -d sql:. -c 'QNet CA' -w -12 -v 1200 -i request -o result
 )";
 
-QnetdArchive::Result<std::string> run_with_files(const std::string& directory,
-                                                 const std::map<std::string, std::string>& files,
-                                                 const std::string& script) {
+Result<std::string> run_with_files(const std::string& directory,
+                                   const std::map<std::string, std::string>& files,
+                                   const std::string& script) {
     for (const auto& [name, text] : files) {
-        if (auto error = create_file(std::filesystem::path(directory) / name, kQnetdArchiveMode,
-                                     std::as_bytes(std::span(text)))) {
-            return std::unexpected{std::move(*error)};
+        if (const auto done = totem::host::create_file(std::filesystem::path(directory) / name,
+                                                       kQnetdArchiveMode, text);
+            !done) {
+            return std::unexpected{done.error()};
         }
     }
     auto ended =
@@ -75,8 +75,8 @@ QnetdArchive::Result<std::string> run_with_files(const std::string& directory,
 }
 
 // Runs `script` in a private directory in memory that has `files`, and returns its file "result".
-QnetdArchive::Result<std::string> run_certutil(const std::string& script,
-                                               const std::map<std::string, std::string>& files) {
+Result<std::string> run_certutil(const std::string& script,
+                                 const std::map<std::string, std::string>& files) {
     if (!run_to_end({"sh", "-c", "command -v certutil"}, std::chrono::minutes{1})) {
         return std::unexpected<std::string>{
             "certutil is missing: install the package corosync-qdevice on all nodes"};
@@ -114,10 +114,10 @@ void report_reuse(const Context& context, const std::string& source) {
                 << std::flush;
 }
 
-std::optional<std::string> keep_archive(const Context& context, const std::string& bytes) {
+Result<void> keep_archive(const Context& context, const std::string& bytes) {
     const std::string path = kept_archive_path(context);
     if (const auto kept = read_text(path); kept && *kept == bytes) {
-        return std::nullopt;
+        return {};
     }
     const std::string temporary = path + '.' + std::to_string(::getpid());
     std::error_code ignored;
@@ -126,34 +126,35 @@ std::optional<std::string> keep_archive(const Context& context, const std::strin
     file << bytes;
     file.close();
     if (file && std::rename(temporary.c_str(), path.c_str()) == 0) {
-        return std::nullopt;
+        return {};
     }
     const std::string why = std::generic_category().message(errno);
     std::remove(temporary.c_str());
-    return "cannot write '" + path + "' - " + why + ". See pvecm status";
+    return std::unexpected{"cannot write '" + path + "' - " + why + ". See pvecm status"};
 }
 
-std::optional<std::string> write_new_archive(const Context& context, const std::string& path) {
+Result<void> write_new_archive(const Context& context, const std::string& path) {
     std::error_code ignored;
     const std::string directory = std::filesystem::absolute(path, ignored).parent_path();
     if (!std::filesystem::is_directory(directory, ignored)) {
-        return "-archive: there is no directory '" + directory + "'";
+        return std::unexpected{"-archive: there is no directory '" + directory + "'"};
     }
     const std::string mount = membership::mount_of(context);
     if ((std::filesystem::canonical(directory, ignored).string() + '/').starts_with(mount + '/')) {
-        return "-archive: name a file outside " + mount + ", such as /root/qnetd.tar.gz";
+        return std::unexpected{"-archive: name a file outside " + mount +
+                               ", such as /root/qnetd.tar.gz"};
     }
     const std::string kept = kept_archive_path(context);
     const bool reuses = std::filesystem::exists(kept, ignored);
     const auto bytes = reuses ? read_text(kept) : run_certutil(std::string{kMakeDatabase}, {});
     if (!bytes) {
-        return bytes.error();
+        return std::unexpected{bytes.error()};
     }
     if (reuses) {
         report_reuse(context, kept);
     }
-    const auto error = keep_archive(context, *bytes);
-    return error ? error : create_file(path, kQnetdArchiveMode, std::as_bytes(std::span(*bytes)));
+    const auto done = keep_archive(context, *bytes);
+    return done ? totem::host::create_file(path, kQnetdArchiveMode, *bytes) : done;
 }
 
 std::string unpack_instructions(const std::string& host, const std::string& path) {
@@ -177,7 +178,7 @@ std::string unpack_instructions(const std::string& host, const std::string& path
 
 }  // namespace
 
-QnetdArchive::Result<QnetdArchive> QnetdArchive::read(const std::string& path) {
+Result<QnetdArchive> QnetdArchive::read(const std::string& path) {
     auto bytes = read_text(path);
     if (!bytes) {
         return std::unexpected{bytes.error()};
@@ -192,12 +193,11 @@ QnetdArchive::Result<QnetdArchive> QnetdArchive::read(const std::string& path) {
     return QnetdArchive{std::move(*bytes), std::move(*authority)};
 }
 
-QnetdArchive::Result<QnetdArchive> QnetdArchive::open(const Context& context,
-                                                      const std::string& path) {
+Result<QnetdArchive> QnetdArchive::open(const Context& context, const std::string& path) {
     struct stat status {};
     if (::lstat(path.c_str(), &status) != 0) {
-        const auto error = write_new_archive(context, path);
-        return error ? std::unexpected{*error} : read(path);
+        const auto done = write_new_archive(context, path);
+        return done ? read(path) : std::unexpected{done.error()};
     }
     // Another user could have put an authority of their own there.
     if (!S_ISREG(status.st_mode) || status.st_uid != ::geteuid() ||
@@ -220,34 +220,35 @@ QnetdArchive::Result<QnetdArchive> QnetdArchive::open(const Context& context,
 std::optional<QnetdArchive> QnetdArchive::used_by(const Context& context,
                                                   const QnetdAddress& qnetd) {
     auto archive = read(kept_archive_path(context));
-    if (!archive || check_qnetd(qnetd, archive->authority_)) {
+    if (!archive || !check_qnetd(qnetd, archive->authority_)) {
         return std::nullopt;
     }
     report_reuse(context, kept_archive_path(context));
     return std::move(*archive);
 }
 
-std::optional<std::string> QnetdArchive::await_qnetd(Context& context, const QnetdAddress& qnetd,
-                                                     const std::string& path) const {
+Result<void> QnetdArchive::await_qnetd(Context& context, const QnetdAddress& qnetd,
+                                       const std::string& path) const {
     const auto deadline = std::chrono::steady_clock::now() + kUnpackTimeout;
     std::string shown;
-    while (const auto lack = check_qnetd(qnetd, authority_)) {
+    for (Result<void> runs; !(runs = check_qnetd(qnetd, authority_));) {
         if (std::chrono::steady_clock::now() >= deadline) {
-            return "gave up after " + std::to_string(kUnpackTimeout.count()) +
-                   " minutes: " + *lack + ". The cluster is unchanged. Repeat the command to go on";
+            return std::unexpected{"gave up after " + std::to_string(kUnpackTimeout.count()) +
+                                   " minutes: " + runs.error() +
+                                   ". The cluster is unchanged. Repeat the command to go on"};
         }
-        if (*lack != shown) {
+        if (runs.error() != shown) {
             context.out << (shown.empty() ? unpack_instructions(qnetd.host, path) : "")
-                        << "waiting for " << qnetd.host << ": " << *lack << '\n'
+                        << "waiting for " << qnetd.host << ": " << runs.error() << '\n'
                         << std::flush;
-            shown = *lack;
+            shown = runs.error();
         }
         std::this_thread::sleep_for(std::chrono::seconds{2});
     }
     return keep_archive(context, bytes_);
 }
 
-QnetdArchive::Result<std::string> QnetdArchive::sign(const std::string& request) const {
+Result<std::string> QnetdArchive::sign(const std::string& request) const {
     return run_certutil(std::string{kUnpackDatabase} + std::string{kSignRequest},
                         {{"archive", bytes_}, {"request", request}});
 }

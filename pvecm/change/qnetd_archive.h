@@ -14,9 +14,6 @@ namespace pvecm {
 
 class QnetdArchive {
   public:
-    template <typename Value>
-    using Result = totem::Result<Value>;
-
     // The archive at `path`. If there is none, it writes the cluster's there, or else a new one.
     [[nodiscard]] static Result<QnetdArchive> open(const Context& context, const std::string& path);
     // The cluster's archive, if that qnetd runs with its database.
@@ -24,10 +21,9 @@ class QnetdArchive {
                                                              const QnetdAddress& qnetd);
 
     // Says how to unpack `path` on its host, and waits until qnetd runs with it. It then is the
-    // cluster's archive. Returns the error.
-    [[nodiscard]] std::optional<std::string> await_qnetd(Context& context,
-                                                         const QnetdAddress& qnetd,
-                                                         const std::string& path) const;
+    // cluster's archive.
+    [[nodiscard]] Result<void> await_qnetd(Context& context, const QnetdAddress& qnetd,
+                                           const std::string& path) const;
 
     // The certificate of the authority, in PEM format.
     [[nodiscard]] const std::string& authority() const { return authority_; }

@@ -81,9 +81,9 @@ totem::Result<QnetdLine> QnetdLine::open(const QnetdAddress& qnetd, const std::s
     return line;
 }
 
-std::optional<std::string> QnetdLine::start_tls(X509* certificate, EVP_PKEY* key) {
+totem::Result<void> QnetdLine::start_tls(X509* certificate, EVP_PKEY* key) {
     if (!send({Type::kStartTls})) {
-        return "corosync-qnetd has closed the connection";
+        return std::unexpected{"corosync-qnetd has closed the connection"};
     }
     const std::unique_ptr<SSL_CTX, decltype(&::SSL_CTX_free)> settings(
         ::SSL_CTX_new(::TLS_client_method()), &::SSL_CTX_free);
@@ -91,13 +91,13 @@ std::optional<std::string> QnetdLine::start_tls(X509* certificate, EVP_PKEY* key
     if (!tls_ || ::SSL_set_fd(tls_.get(), socket_.get()) != 1 ||
         (certificate != nullptr &&
          ::SSL_use_cert_and_key(tls_.get(), certificate, key, nullptr, 1) != 1)) {
-        return "OpenSSL cannot start a connection";
+        return std::unexpected{"OpenSSL cannot start a connection"};
     }
     without_sigpipe([this] { return ::SSL_connect(tls_.get()); });
     if (peer_certificate() == nullptr) {
-        return "corosync-qnetd offers no TLS. Start it without '-s off'";
+        return std::unexpected{"corosync-qnetd offers no TLS. Start it without '-s off'"};
     }
-    return std::nullopt;
+    return {};
 }
 
 std::optional<QnetdLine::Message> QnetdLine::ask(Message message) {

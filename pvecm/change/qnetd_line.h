@@ -43,9 +43,9 @@ class QnetdLine {
                                                        const std::string& cluster);
 
     // Without a certificate and its key, qnetd breaks off. It has sent its own certificate by then.
-    // Returns the error, as a clause.
-    [[nodiscard]] std::optional<std::string> start_tls(X509* certificate = nullptr,
-                                                       EVP_PKEY* key = nullptr);
+    // The error is a clause.
+    [[nodiscard]] totem::Result<void> start_tls(X509* certificate = nullptr,
+                                                EVP_PKEY* key = nullptr);
     // After start_tls() has succeeded.
     [[nodiscard]] X509* peer_certificate() const { return ::SSL_get0_peer_certificate(tls_.get()); }
 

@@ -80,28 +80,29 @@ totem::Result<std::string> answer_over_tls(const QnetdAddress& qnetd, const std:
                               &::BIO_free);
     const QnetdCertificate certificate(::d2i_X509_bio(bytes.get(), nullptr), &::X509_free);
     auto line = QnetdLine::open(qnetd, cluster);
-    if (const auto error = line ? line->start_tls(certificate.get(), key.get()) : line.error()) {
-        return std::unexpected{"cannot ask qnetd for its clusters: " + *error};
+    if (const auto done =
+            line ? line->start_tls(certificate.get(), key.get()) : std::unexpected{line.error()};
+        !done) {
+        return std::unexpected{"cannot ask qnetd for its clusters: " + done.error()};
     }
     return answer_to_a_stranger(*line);
 }
 
 }  // namespace
 
-std::optional<std::string> check_qnetd_answers(const QnetdAddress& qnetd) {
+totem::Result<void> check_qnetd_answers(const QnetdAddress& qnetd) {
     const auto line = QnetdLine::open(qnetd, kNoCluster);
-    return line ? std::nullopt : std::optional{line.error()};
+    return line ? totem::Result<void>{} : std::unexpected{line.error()};
 }
 
-std::optional<std::string> check_qnetd(const QnetdAddress& qnetd, const std::string& authority) {
+totem::Result<void> check_qnetd(const QnetdAddress& qnetd, const std::string& authority) {
     auto line = QnetdLine::open(qnetd, kNoCluster);
-    if (auto error = line ? line->start_tls() : line.error()) {
-        return error;
+    if (auto done = line ? line->start_tls() : std::unexpected{line.error()}; !done) {
+        return done;
     }
-    if (!is_issued_by(line->peer_certificate(), authority)) {
-        return kQnetdHasOtherDatabase;
-    }
-    return std::nullopt;
+    return is_issued_by(line->peer_certificate(), authority)
+               ? totem::Result<void>{}
+               : std::unexpected{kQnetdHasOtherDatabase};
 }
 
 totem::Result<bool> qnetd_serves(const QnetdAddress& qnetd, const std::string& cluster,

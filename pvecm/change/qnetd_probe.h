@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
 
 #include "totem/core/result.h"
@@ -14,16 +13,16 @@ struct QnetdAddress {
     std::string port = "5403";
 };
 
-// Empty if a qnetd answers there. Otherwise the reason, as a clause.
-[[nodiscard]] std::optional<std::string> check_qnetd_answers(const QnetdAddress& qnetd);
+// Whether a qnetd answers there. The error is a clause.
+[[nodiscard]] totem::Result<void> check_qnetd_answers(const QnetdAddress& qnetd);
 
 inline constexpr const char* kQnetdHasOtherDatabase =
     "corosync-qnetd runs with another certificate database";
 
-// Empty if that qnetd has a certificate from `authority`, which is in PEM format.
-// Otherwise the reason, as a clause. Takes a few seconds for each address that is silent.
-[[nodiscard]] std::optional<std::string> check_qnetd(const QnetdAddress& qnetd,
-                                                     const std::string& authority);
+// Whether that qnetd has a certificate from `authority`, which is in PEM format.
+// The error is a clause. Takes a few seconds for each address that is silent.
+[[nodiscard]] totem::Result<void> check_qnetd(const QnetdAddress& qnetd,
+                                              const std::string& authority);
 
 // Returns the certificate for a signing request. Both are in DER format.
 using SignRequest = std::function<totem::Result<std::string>(const std::string&)>;

@@ -9,6 +9,7 @@
 #include "pvecm/remote/message.h"
 #include "totem/config/device.h"
 #include "totem/config/device_check.h"
+#include "totem/core/parse_number.h"
 #include "totem/core/quoting.h"
 #include "totemctl/health/host_file.h"
 #include "totemctl/health/status_blocks.h"
@@ -27,7 +28,9 @@ std::string text_or_empty(const std::string& path) {
 // 0 if the ring daemon does not answer or has no such key.
 std::uint64_t map_number(Context& context, const std::string& key) {
     const auto keys = context.cluster.keys(key);
-    return keys && keys->contains(key) ? parse_decimal(keys->at(key)).value_or(0) : 0;
+    return keys && keys->contains(key)
+               ? totem::parse_number<std::uint64_t>(keys->at(key)).value_or(0)
+               : 0;
 }
 
 // Warns of each key whose running value the result lacks.
@@ -86,13 +89,13 @@ void refuse_new_device_mistakes(Context& context, const std::string& text,
 }  // namespace
 
 bool ConfigReview::needs_device_restart() const {
-    return std::ranges::count(comparison.differences, config::Difference::Effect::kDeviceRestart,
-                              &config::Difference::effect) != 0;
+    return std::ranges::contains(comparison.differences, config::Difference::Effect::kDeviceRestart,
+                                 &config::Difference::effect);
 }
 
 bool ConfigReview::needs_restart() const {
-    return std::ranges::count(comparison.differences, config::Difference::Effect::kRestart,
-                              &config::Difference::effect) != 0;
+    return std::ranges::contains(comparison.differences, config::Difference::Effect::kRestart,
+                                 &config::Difference::effect);
 }
 
 ConfigReview review_config(Context& context, const std::string& text,
@@ -181,8 +184,8 @@ std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written
 }
 
 bool all_members_applied(const std::vector<NodeUptake>& nodes) {
-    return std::ranges::count(nodes, NodeUptake::State::kApplied, &NodeUptake::state) != 0 &&
-           std::ranges::count(nodes, NodeUptake::State::kNotApplied, &NodeUptake::state) == 0;
+    return std::ranges::contains(nodes, NodeUptake::State::kApplied, &NodeUptake::state) &&
+           !std::ranges::contains(nodes, NodeUptake::State::kNotApplied, &NodeUptake::state);
 }
 
 }  // namespace pvecm

@@ -9,9 +9,9 @@
 #include "pvecm/cfsd.h"
 #include "pvecm/change/observe.h"
 #include "pvecm/change/review.h"
-#include "pvecm/new_file.h"
 #include "reconfig/change/forecast.h"
 #include "totem/config/timers.h"
+#include "totem/host/durable_file.h"
 
 namespace pvecm {
 
@@ -27,19 +27,20 @@ std::string subject_path(const Context& context) { return context.lock_path + ".
 
 // Trying the lock without quorum would be a failed write, of which health warns. A lock that is
 // taken is still waited for, since its owner may bring the quorum back.
-std::optional<std::string> why_lock_is_futile(const Context& context) {
+Result<void> check_lock_is_possible(const Context& context) {
     const Cfsd cfsd(context);
     if (context.cfsd_socket.empty() || cfsd.shows_quorum()) {
-        return std::nullopt;
+        return {};
     }
     const std::string reason = cfsd.status().reason;
     const bool refuses =
         reason == "no-quorum" || reason == "insufficient" || reason == "device-half";
     if (!refuses || ClusterLock::is_taken(change_lock(context))) {
-        return std::nullopt;
+        return {};
     }
-    return "error with cfs lock 'nodelist': no quorum! The files are read-only; pvecm status shows "
-           "why";
+    return std::unexpected{
+        "error with cfs lock 'nodelist': no quorum! The files are read-only; pvecm status shows "
+        "why"};
 }
 
 }  // namespace
@@ -51,9 +52,9 @@ ClusterLock::Place change_lock(const Context& context) {
 
 StagedChange::StagedChange(Context& context, std::string subject)
     : context_(context), subject_(std::move(subject)) {
-    lock_error_ = check_mounted(context);
-    lock_error_ = lock_error_ ? lock_error_ : why_lock_is_futile(context);
-    lock_error_ = lock_error_ ? lock_error_ : take_lock();
+    locked_ = check_mounted(context);
+    locked_ = locked_ ? check_lock_is_possible(context) : locked_;
+    locked_ = locked_ ? take_lock() : locked_;
 }
 
 StagedChange::~StagedChange() {
@@ -68,46 +69,48 @@ bool StagedChange::was_interrupted(const Context& context, const std::string& su
     return text && *text == subject;
 }
 
-Error StagedChange::take_lock() {
+Result<void> StagedChange::take_lock() {
     auto lock = ClusterLock::take(change_lock(context_), context_.err, kChangeLockTimeout);
     if (lock) {
         lock_.emplace(std::move(*lock));
-        return std::nullopt;
+        return {};
     }
     lock_is_taken_ = lock.error().ends_with("timeout");
-    return lock_is_taken_ ? "another node is joining or leaving the cluster, or changing it: "
-                            "repeat the command when it is done. The lock of an interrupted change "
-                            "expires after two minutes"
-                          : lock.error();
+    return std::unexpected{
+        lock_is_taken_ ? "another node is joining or leaving the cluster, or changing it: "
+                         "repeat the command when it is done. The lock of an interrupted change "
+                         "expires after two minutes"
+                       : lock.error()};
 }
 
-Error StagedChange::renew_lock() {
+Result<void> StagedChange::renew_lock() {
     if (lock_ && !lock_->renew()) {
-        return "error with cfs lock 'nodelist': the lock or the quorum was lost - aborting command";
+        return std::unexpected{
+            "error with cfs lock 'nodelist': the lock or the quorum was lost - aborting command"};
     }
-    return lock_ ? std::nullopt : take_lock();
+    return lock_ ? Result<void>{} : take_lock();
 }
 
-Error StagedChange::hold_lock() {
-    if (Error error = renew_lock()) {
-        return error;
+Result<void> StagedChange::hold_lock() {
+    if (auto done = renew_lock(); !done) {
+        return done;
     }
     const auto text = read_text(context_.shared_config_path);
     return (text ? *text : "") == shared_text_
-               ? Error{}
-               : "corosync.conf was changed meanwhile: repeat the command";
+               ? Result<void>{}
+               : std::unexpected{"corosync.conf was changed meanwhile: repeat the command"};
 }
 
-Error StagedChange::plan(ConfigChange& draft, Options options) {
+Result<void> StagedChange::plan(ConfigChange& draft, Options options) {
     if (lock_is_taken_ && !options.request.written) {
-        return lock_error_;
+        return locked_;
     }
     options_ = std::move(options);
     file_name_ = draft.file_name();
     shared_text_ = draft.shared_text();
     const auto target = draft.preview();
     if (!target) {
-        return target.error();
+        return std::unexpected{target.error()};
     }
     // Without the preview's version: each write raises it.
     options_.stages[change::Stage::kTarget] = draft.editor().text().value();
@@ -128,36 +131,38 @@ Error StagedChange::plan(ConfigChange& draft, Options options) {
     change_.emplace(request);
     // A resumed change has nothing to refuse: run() waits for it, and undoes it if that is needed.
     if (request.written || request.origin) {
-        return std::nullopt;
+        return {};
     }
     const auto action = await_action();
-    return action ? hold_lock() : action.error();
+    return action ? hold_lock() : std::unexpected{action.error()};
 }
 
-Error StagedChange::begin() {
+Result<void> StagedChange::begin() {
     std::ofstream file(subject_path(context_));
     file << subject_;
     file.close();
-    return file ? Error{} : "cannot write '" + subject_path(context_) + '\'';
+    return file ? Result<void>{}
+                : std::unexpected{"cannot write '" + subject_path(context_) + '\''};
 }
 
-Error StagedChange::run() {
-    const Error error = run_steps();
-    if (!error) {
+Result<void> StagedChange::run() {
+    const auto done = run_steps();
+    if (done) {
         name_nodes_left_behind();
-        return std::nullopt;
+        return {};
     }
     if (!change_->undo()) {
-        return written_
-                   ? *error + "\nThe change is unfinished, at version " +
-                         std::to_string(written_->version) + ". Repeat the command to finish it"
-                   : error;
+        return written_ ? std::unexpected{done.error() + "\nThe change is unfinished, at version " +
+                                          std::to_string(written_->version) +
+                                          ". Repeat the command to finish it"}
+                        : done;
     }
-    if (const Error stuck = run_steps()) {
-        return *error + "\nUndoing the change failed: " + *stuck + "\nRepeat the command";
+    if (const auto undone = run_steps(); !undone) {
+        return std::unexpected{done.error() + "\nUndoing the change failed: " + undone.error() +
+                               "\nRepeat the command"};
     }
     finish();
-    return *error + "\nThe change was undone.";
+    return std::unexpected{done.error() + "\nThe change was undone."};
 }
 
 // A node that has been in a majority meanwhile does not fetch a change made under an override.
@@ -180,27 +185,27 @@ void StagedChange::name_nodes_left_behind() const {
 void StagedChange::finish() {
     lock_.reset();
     if (was_interrupted(context_, subject_)) {
-        remove_file(subject_path(context_));
+        totem::host::remove_file(subject_path(context_));
     }
 }
 
-Error StagedChange::run_steps() {
+Result<void> StagedChange::run_steps() {
     for (;;) {
         const auto action = await_action();
         if (!action) {
-            return action.error();
+            return std::unexpected{action.error()};
         }
         const auto* step = std::get_if<change::Write>(&*action);
         if (step == nullptr) {
-            return std::nullopt;
+            return {};
         }
-        if (Error error = write(step->stage)) {
-            return error;
+        if (auto done = write(step->stage); !done) {
+            return done;
         }
     }
 }
 
-totem::Result<change::Action> StagedChange::await_action() {
+Result<change::Action> StagedChange::await_action() {
     using Clock = std::chrono::steady_clock;
     constexpr std::chrono::milliseconds kPause{50};
     // Each kind has its own timeout, since a node that leaves and returns passes through several.
@@ -221,8 +226,10 @@ totem::Result<change::Action> StagedChange::await_action() {
         if (wait == nullptr && expect == nullptr) {
             return action;
         }
-        if (Error error = expect != nullptr ? set_expected(expect->votes, *seen) : std::nullopt) {
-            return std::unexpected{std::move(*error)};
+        if (const auto done =
+                expect != nullptr ? set_expected(expect->votes, *seen) : Result<void>{};
+            !done) {
+            return std::unexpected{done.error()};
         }
         const Obstacle obstacle = wait != nullptr ? wait->why : Obstacle{Obstacle::Kind::kNoQuorum};
         if (waited[obstacle.kind] >= timeout_for(obstacle.kind)) {
@@ -247,9 +254,9 @@ std::chrono::milliseconds StagedChange::timeout_for(Obstacle::Kind kind) const {
            std::chrono::milliseconds{knet ? effective_timers(running_).token : 0};
 }
 
-Error StagedChange::set_expected(std::uint32_t votes, const change::Observation& seen) {
-    if (const auto error = context_.cluster.set_expected(votes)) {
-        return error->text;
+Result<void> StagedChange::set_expected(std::uint32_t votes, const change::Observation& seen) {
+    if (const auto done = context_.cluster.set_expected(votes); !done) {
+        return std::unexpected{done.error().text};
     }
     if (std::exchange(logged_votes_, votes) != votes) {
         const change::Nodes listed = options_.request.from.ids();
@@ -258,7 +265,7 @@ Error StagedChange::set_expected(std::uint32_t votes, const change::Observation&
             context_.host.operator_name() + ", for " + subject_ +
             "; missing nodes: " + names_text(change::without(listed, seen.online(listed)), names_));
     }
-    return std::nullopt;
+    return {};
 }
 
 bool StagedChange::is_last_write(change::Stage stage) const {
@@ -268,13 +275,13 @@ bool StagedChange::is_last_write(change::Stage stage) const {
             (options_.may_end_without_quorum && !has_quorum(to, seen_)));
 }
 
-Error StagedChange::write(change::Stage stage) {
+Result<void> StagedChange::write(change::Stage stage) {
     // Its commit fails if the file changes after this, and hold_lock() if it has changed before.
     auto file = ConfigChange::replace(context_, options_.stages.at(stage), file_name_);
-    Error error = file ? hold_lock() : file.error();
-    error = error ? error : begin();
-    if (error) {
-        return error;
+    auto done = file ? hold_lock() : std::unexpected{file.error()};
+    done = done ? begin() : done;
+    if (!done) {
+        return done;
     }
     if (options_.before_write) {
         options_.before_write(stage);
@@ -282,7 +289,7 @@ Error StagedChange::write(change::Stage stage) {
     auto written =
         is_last_write(stage) ? file->commit_last([this] { lock_.reset(); }) : file->commit();
     if (!written) {
-        return written.error();
+        return std::unexpected{written.error()};
     }
     shared_text_ = written->text;
     change_->written(written->version);
@@ -290,7 +297,7 @@ Error StagedChange::write(change::Stage stage) {
     if (options_.after_write) {
         options_.after_write();
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace pvecm

@@ -4,8 +4,8 @@
 //     StagedChange change{context, "delnode pve3"};
 //     auto draft = ConfigChange::begin(context);
 //     draft->editor().remove_node(2);
-//     Error error = change.plan(*draft, {});
-//     error = error ? error : change.run();
+//     auto done = change.plan(*draft, {});
+//     done = done ? change.run() : done;
 //
 // Errors are texts for stderr, without the last line end.
 #pragma once
@@ -19,7 +19,6 @@
 #include "pvecm/change/obstacle_text.h"
 #include "pvecm/cluster_lock.h"
 #include "pvecm/config_change.h"
-#include "pvecm/error.h"
 #include "reconfig/change/change.h"
 
 namespace pvecm {
@@ -58,19 +57,19 @@ class StagedChange {
     // end.
     [[nodiscard]] static bool was_interrupted(const Context& context, const std::string& subject);
 
-    // Why the constructor got no lock. Without quorum, plan() takes it once it has regained that.
-    [[nodiscard]] const Error& lock_error() const { return lock_error_; }
+    // Whether the constructor got the lock. Without quorum, plan() takes it once that is back.
+    [[nodiscard]] const Result<void>& locked() const { return locked_; }
 
     // For a command that writes the file itself, before each write.
-    [[nodiscard]] Error renew_lock();
+    [[nodiscard]] Result<void> renew_lock();
 
     // Plans the change to the draft's text, and waits until its first step may begin. It writes no
     // file, so an error is a refusal.
-    [[nodiscard]] Error plan(ConfigChange& draft, Options options);
+    [[nodiscard]] Result<void> plan(ConfigChange& draft, Options options);
     // Records the subject. A command calls it if it changes something itself before run().
-    [[nodiscard]] Error begin();
+    [[nodiscard]] Result<void> begin();
     // Does the steps. After an error the change is undone, or the same command can finish it.
-    [[nodiscard]] Error run();
+    [[nodiscard]] Result<void> run();
     // Releases the lock, and records that nothing is left to do.
     void finish();
 
@@ -82,25 +81,25 @@ class StagedChange {
     }
 
   private:
-    [[nodiscard]] Error take_lock();
+    [[nodiscard]] Result<void> take_lock();
     // Takes or renews the lock, and checks that no other change has written the file.
-    [[nodiscard]] Error hold_lock();
+    [[nodiscard]] Result<void> hold_lock();
     // Observes and waits until the action is a Write or Done.
-    [[nodiscard]] totem::Result<reconfig::change::Action> await_action();
+    [[nodiscard]] Result<reconfig::change::Action> await_action();
     [[nodiscard]] std::chrono::milliseconds timeout_for(
         reconfig::change::Obstacle::Kind kind) const;
-    [[nodiscard]] Error set_expected(std::uint32_t votes,
-                                     const reconfig::change::Observation& seen);
-    [[nodiscard]] Error run_steps();
+    [[nodiscard]] Result<void> set_expected(std::uint32_t votes,
+                                            const reconfig::change::Observation& seen);
+    [[nodiscard]] Result<void> run_steps();
     void name_nodes_left_behind() const;
     // Whether this node cannot write after that step, for as long as the command runs.
     [[nodiscard]] bool is_last_write(reconfig::change::Stage stage) const;
-    [[nodiscard]] Error write(reconfig::change::Stage stage);
+    [[nodiscard]] Result<void> write(reconfig::change::Stage stage);
 
     Context& context_;
     std::string subject_;
     std::optional<ClusterLock> lock_;
-    Error lock_error_;
+    Result<void> locked_;
     bool lock_is_taken_ = false;  // by another change
 
     Options options_;

@@ -20,7 +20,7 @@ namespace {
 
 using membership::exit_status;
 
-totem::Result<membership::NewNode> node_of_options(std::string name, const Values& values) {
+Result<membership::NewNode> node_of_options(std::string name, const Values& values) {
     auto addresses = given_addresses(values);
     if (!addresses) {
         return std::unexpected{addresses.error()};
@@ -54,20 +54,20 @@ int run_add(Context& context, const Values& values) {
     }
     auto answers =
         proxmox ? dialog::take_login_answers(context.caller, dialog::kShortSilence) : std::nullopt;
-    if (const auto error = membership::check_host_name(context)) {
-        return exit_status(context, error);
+    if (const auto named = membership::check_host_name(context); !named) {
+        return exit_status(context, named);
     }
     const auto node = node_of_options(membership::local_node_name(context), values);
     const auto lock = node ? LocalLock::take(context.lock_path) : std::unexpected{node.error()};
     if (!lock) {
-        return exit_status(context, lock.error());
+        return exit_status(context, std::unexpected{lock.error()});
     }
     std::ostream& steps = json ? context.err : context.out;
     membership::Join join(context,
                           {values.text("hostname"), *node, values.flag("force"), fingerprint,
                            keep_guests, !json && !values.flag("yes"), answers.has_value()},
                           steps);
-    auto error = join.run();
+    auto done = join.run();
     if (proxmox && join.lacks_only_trust()) {
         answers =
             answers ? answers : dialog::take_login_answers(context.caller, dialog::kLongSilence);
@@ -78,19 +78,19 @@ int run_add(Context& context, const Values& values) {
             return after_proxmox_join(context, proxmox->add(values, context.err, answers));
         }
     }
-    error = error ? error : fit_keeper_votes(context, steps, totem::NodeId{join.node_id()});
-    if (!error && json) {
+    done = done ? fit_keeper_votes(context, steps, totem::NodeId{join.node_id()}) : done;
+    if (done && json) {
         const nlohmann::json result{
             {"cluster", join.cluster_name()}, {"name", node->name}, {"nodeid", join.node_id()}};
         context.out << result.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
     }
-    return exit_status(context, error);
+    return exit_status(context, done);
 }
 
 int run_addnode(Context& context, const Values& values) {
     auto node = node_of_options(values.text("node"), values);
     if (!node) {
-        return exit_status(context, node.error());
+        return exit_status(context, std::unexpected{node.error()});
     }
     if (node->addresses.empty() || values.find("ring1_addr") != nullptr) {
         const auto* address = values.find("new_node_ip");

@@ -45,32 +45,34 @@ int fail(Context& context, const std::string& text, int exit_code = kFailed) {
 
 // ---- backup -------------------------------------------------------------------------------------
 
-// Empty, or why no backup is written there.
-std::string target_problem(const std::string& path, const std::string& mount, bool force) {
+Result<void> check_backup_target(const std::string& path, const std::string& mount, bool force) {
     if (!fs::path(path).has_filename()) {
-        return "'" + path + "' is no file name";
+        return std::unexpected{"'" + path + "' is no file name"};
     }
     std::error_code error;
     const fs::path real = fs::weakly_canonical(fs::absolute(path), error);
     if (real.string().starts_with(mount + '/')) {
-        return "'" + path + "' is inside " + mount + ": name a file outside it";
+        return std::unexpected{"'" + path + "' is inside " + mount + ": name a file outside it"};
     }
     const fs::file_status status = fs::symlink_status(path, error);
     if (fs::exists(status) && !fs::is_regular_file(status)) {
-        return "'" + path + "' exists and is no regular file: name a new file";
+        return std::unexpected{"'" + path + "' exists and is no regular file: name a new file"};
     }
     if (fs::exists(path + "-wal", error)) {
-        return "'" + path + "' is a database with a log, '" + path + "-wal': name a new file";
+        return std::unexpected{"'" + path + "' is a database with a log, '" + path +
+                               "-wal': name a new file"};
     }
-    return fs::exists(status) && !force ? "'" + path + "' exists: -force replaces it" : "";
+    return fs::exists(status) && !force
+               ? std::unexpected{"'" + path + "' exists: -force replaces it"}
+               : Result<void>{};
 }
 
 int run_backup(Context& context, const Values& values) {
     const Cfsd cfsd(context);
     const std::string& path = values.text("file");
     const bool force = values.flag("force");
-    if (const std::string problem = target_problem(path, cfsd.mount(), force); !problem.empty()) {
-        return fail(context, problem);
+    if (const auto fit = check_backup_target(path, cfsd.mount(), force); !fit) {
+        return fail(context, fit.error());
     }
     const FilesStatus status = cfsd.status();
     const auto state = fetch_tree(cfsd);

@@ -62,9 +62,8 @@ bool changes_key(Context& context, const std::string& running, const ConfigChang
 }
 
 // Once the file is written, the report says which nodes have applied it.
-totem::Result<WrittenConfig> write_config(Context& context, StagedChange& change,
-                                          const Values& values, const std::string& text,
-                                          bool live) {
+Result<WrittenConfig> write_config(Context& context, StagedChange& change, const Values& values,
+                                   const std::string& text, bool live) {
     constexpr std::chrono::seconds kReloadTimeout{15};
     const bool force = values.flag("force");
     auto draft = ConfigChange::replace(context, text, values.text("file"));
@@ -75,13 +74,13 @@ totem::Result<WrittenConfig> write_config(Context& context, StagedChange& change
         return draft->commit();  // it reaches no other node
     }
     const std::string running = config_in_use(context).text;
-    auto error = change.plan(
+    auto done = change.plan(
         *draft, {.request = {.concerns_all = changes_key(context, running, *draft), .force = force},
                  .base = running,
                  .reload_timeout = live ? kReloadTimeout : std::chrono::seconds{0}});
-    error = error ? error : change.run();
+    done = done ? change.run() : done;
     if (!change.written()) {
-        return std::unexpected{error.value_or("") + "\nNothing was changed."};
+        return std::unexpected{done.error_or("") + "\nNothing was changed."};
     }
     change.finish();
     return *change.written();
@@ -103,11 +102,11 @@ int apply_offline(Context& context, const Values& values, const std::string& tex
     std::signal(SIGHUP, SIG_IGN);
     std::signal(SIGPIPE, SIG_IGN);
     offline::OfflineChange change{context, json ? context.err : context.out};
-    if (const auto error = change.plan(text, values.text("file"), values.flag("yes"))) {
-        return refuse_change(context, *error + "\nNothing was changed.");
+    if (const auto done = change.plan(text, values.text("file"), values.flag("yes")); !done) {
+        return refuse_change(context, done.error() + "\nNothing was changed.");
     }
-    if (const auto error = change.run()) {
-        return refuse_change(context, *error);
+    if (const auto done = change.run(); !done) {
+        return refuse_change(context, done.error());
     }
     report = {json ? report.review : ConfigReview{}, change.file().version,
               uptake_of(context, change.file())};
@@ -142,7 +141,7 @@ int run_config_apply(Context& context, const Values& values) {
     }
     StagedChange change{context, "config apply"};
     ConfigReport report{review_config(context, *text, path)};
-    if (report.review.problems.empty() && !change.lock_error() && shared_version(context) > known) {
+    if (report.review.problems.empty() && change.locked() && shared_version(context) > known) {
         context.out << report_text(report, values.flag("json"));
         return refuse_change(context, "Nothing was changed: another change ran meanwhile, and " +
                                           path + " may undo it. Edit a new copy of " +

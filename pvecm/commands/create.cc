@@ -15,26 +15,25 @@
 #include <utility>
 
 #include "pvecm/commands/all.h"
+#include "pvecm/config_change.h"
 #include "pvecm/config_text.h"
 #include "pvecm/key_file.h"
 #include "pvecm/local_lock.h"
 #include "pvecm/membership/local_state.h"
 #include "pvecm/network_options.h"
 #include "pvecm/new_cluster.h"
-#include "pvecm/new_file.h"
 #include "pvecm/proxmox/proxmox.h"
 #include "totem/config/examine.h"
+#include "totem/host/durable_file.h"
 #include "totem/net/packet_seal.h"
 
 namespace pvecm {
 
 namespace {
 
-using totem::Result;
-
 Result<NewCluster> plan(Context& context, const Values& values) {
-    if (const auto error = membership::check_host_name(context)) {
-        return std::unexpected{*error};
+    if (const auto done = membership::check_host_name(context); !done) {
+        return std::unexpected{done.error()};
     }
     NewCluster cluster;
     cluster.name = values.text("clustername");
@@ -54,22 +53,18 @@ Result<NewCluster> plan(Context& context, const Values& values) {
     return cluster;
 }
 
-// What the cluster engine would say of the text; empty when it would start with it.
-std::string verdict_on(Host& host, const std::string& text, const std::string& path) {
+// What the cluster engine would say of the text; a success if it would start with it.
+Result<void> verdict_on(Host& host, const std::string& text, const std::string& path) {
     auto loaded = totem::config::parse(text, path);
     if (!loaded.draft) {
-        return "the configuration cannot be read back";
+        return std::unexpected{"the configuration cannot be read back"};
     }
     const auto facts = host.facts_for(*loaded.draft);
     const totem::config::ResolveOptions options{.seal_bytes = totem::net::kSealBytes,
                                                 .local_node = totem::kNoNode};
     const auto verdict = totem::config::examine(std::move(loaded), facts, options);
-    std::string lines;
-    for (const auto& problem : verdict.problems) {
-        lines += (lines.empty() ? "" : "\n") + to_string(problem);
-    }
     if (!verdict.resolved) {
-        return lines;
+        return std::unexpected{problem_lines(verdict.problems)};
     }
     for (const auto& link : verdict.resolved->links) {
         const auto times = std::ranges::count_if(facts.interfaces, [&](const auto& one) {
@@ -77,31 +72,32 @@ std::string verdict_on(Host& host, const std::string& text, const std::string& p
                    (link.local.scope == 0 || link.local.scope == one.index);
         });
         if (times != 1) {
-            return "ring" + std::to_string(static_cast<unsigned>(link.number)) +
-                   ": cannot use IP '" + link.local.to_string() +
-                   "', it must be configured exactly once on local node!";
+            return std::unexpected{"ring" + std::to_string(static_cast<unsigned>(link.number)) +
+                                   ": cannot use IP '" + link.local.to_string() +
+                                   "', it must be configured exactly once on local node!"};
         }
     }
     return {};
 }
 
 // Both files, or none.
-std::string write(Context& context, const std::string& text) {
+Result<void> write(Context& context, const std::string& text) {
     std::error_code ignored;
     const bool made_key = std::filesystem::symlink_status(context.key_path, ignored).type() ==
                           std::filesystem::file_type::not_found;
-    if (const auto problem = made_key ? make_key_file(context.host, context.key_path)
-                                      : check_key_file(context.key_path)) {
-        return "no authentication key available: " + *problem;
+    if (const auto done = made_key ? make_key_file(context.host, context.key_path)
+                                   : check_key_file(context.key_path);
+        !done) {
+        return std::unexpected{"no authentication key available: " + done.error()};
     }
     context.out << (made_key ? "Writing corosync key to " : "Using the corosync key in ")
                 << context.key_path << "\nWriting corosync config to " << context.config.path()
                 << '\n';
-    if (const auto problem = context.config.create(text)) {
+    if (auto done = context.config.create(text); !done) {
         if (made_key) {
-            remove_file(context.key_path);
+            totem::host::remove_file(context.key_path);
         }
-        return *problem;
+        return done;
     }
     return {};
 }
@@ -112,49 +108,52 @@ int fail(Context& context, const std::string& text) {
 }
 
 // Its cfsd would give the new cluster the configuration of the old one.
-membership::Error check_no_earlier_cluster(Context& context, bool may_mount) {
+Result<void> check_no_earlier_cluster(Context& context, bool may_mount) {
     bool found = false;
     const auto look_in_files = [&] {
         found = membership::has_shared_config(context);
         if (!found) {
-            remove_file(context.shared_config_path);  // Debian's example, if cfsd 0.1.0 copied it
+            // Debian's example, if cfsd 0.1.0 copied it
+            totem::host::remove_file(context.shared_config_path);
         }
     };
     look_in_files();
-    if (auto error =
-            may_mount ? membership::with_files_mounted(context, look_in_files) : std::nullopt) {
-        return error;
+    if (auto done =
+            may_mount ? membership::with_files_mounted(context, look_in_files) : Result<void>{};
+        !done) {
+        return done;
     }
     if (found) {
-        return "cluster config '" + context.shared_config_path +
-               "' already exists\nThis node has the files of an earlier cluster. To keep them and "
-               "start a new one, run 'pvecm leave' first";
+        return std::unexpected{
+            "cluster config '" + context.shared_config_path +
+            "' already exists\nThis node has the files of an earlier cluster. To keep them and "
+            "start a new one, run 'pvecm leave' first"};
     }
-    return std::nullopt;
+    return {};
 }
 
 // cfsd copies the host's corosync.conf only into a tree that was never written.
-membership::Error share_config(Context& context, const std::string& text) {
+Result<void> share_config(Context& context, const std::string& text) {
     const std::string temporary = context.shared_config_path + ".pvecm-new";
     std::ofstream file(temporary);
     file << text;
     file.close();
     if (!file || std::rename(temporary.c_str(), context.shared_config_path.c_str()) != 0) {
-        return "cannot write '" + context.shared_config_path + "' - " +
-               std::generic_category().message(errno);
+        return std::unexpected{"cannot write '" + context.shared_config_path + "' - " +
+                               std::generic_category().message(errno)};
     }
-    return std::nullopt;
+    return {};
 }
 
-membership::Error start_new_cluster(Context& context, const std::string& text) {
+Result<void> start_new_cluster(Context& context, const std::string& text) {
     context.out << "Restart corosync and cluster filesystem\n" << std::flush;
-    remove_file(membership::LocalState::journal_path(context));
-    auto error = membership::stop_daemons(context);
-    error = error ? error : membership::start_daemons(context);
-    error = error ? error : membership::wait_writable(context);
-    error = error ? error : share_config(context, text);
+    totem::host::remove_file(membership::LocalState::journal_path(context));
+    auto done = membership::stop_daemons(context);
+    done = done ? membership::start_daemons(context) : done;
+    done = done ? membership::wait_writable(context) : done;
+    done = done ? share_config(context, text) : done;
     const std::string name = membership::local_node_name(context);
-    return error ? error : membership::make_node_directory(context, name);
+    return done ? membership::make_node_directory(context, name) : done;
 }
 
 int run_create(Context& context, const Values& values) {
@@ -169,19 +168,18 @@ int run_create(Context& context, const Values& values) {
     const bool start = values.find("start") != nullptr
                            ? values.flag("start")
                            : context.packaged || context.daemons.is_running(Daemon::kFiles);
-    if (const auto error = check_no_earlier_cluster(context, start)) {
-        return fail(context, *error);
+    if (const auto done = check_no_earlier_cluster(context, start); !done) {
+        return fail(context, done.error());
     }
     const auto cluster = plan(context, values);
     if (!cluster) {
         return fail(context, cluster.error());
     }
     const std::string text = config_text(tree_of(*cluster));
-    if (const auto wrong = verdict_on(context.host, text, context.config.path()); !wrong.empty()) {
-        return fail(context, wrong);
-    }
-    if (const auto problem = write(context, text); !problem.empty()) {
-        return fail(context, problem);
+    auto written = verdict_on(context.host, text, context.config.path());
+    written = written ? write(context, text) : written;
+    if (!written) {
+        return fail(context, written.error());
     }
     if (Proxmox::of(context) && cluster->transport != "knet") {
         context.err << "Note: corosync cannot run this cluster, since it encrypts only on knet. To "
@@ -189,14 +187,14 @@ int run_create(Context& context, const Values& values) {
                        "this one: quorate-move to-knet\n";
     }
     if (start) {
-        if (const auto error = start_new_cluster(context, text)) {
-            return fail(context, *error +
+        if (const auto done = start_new_cluster(context, text); !done) {
+            return fail(context, done.error() +
                                      "\nThe configuration is written. To start again: "
                                      "pvecm leave, then pvecm create");
         }
         const auto proxmox = Proxmox::of(context);
-        return membership::exit_status(context,
-                                       proxmox ? proxmox->after_create(context.out) : std::nullopt);
+        return membership::exit_status(
+            context, proxmox ? proxmox->after_create(context.out) : Result<void>{});
     }
     context.out << "Next: systemctl enable totemd cfsd && systemctl restart totemd cfsd, then "
                    "pvecm status\n";

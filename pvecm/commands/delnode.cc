@@ -14,6 +14,7 @@
 #include "pvecm/rename/node_files.h"
 #include "pvecm/rename/places.h"
 #include "totem/config/device.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -34,7 +35,7 @@ bool wants_directory_removed(Context& context, const Values& values, const std::
                        std::to_string(files) + (files == 1 ? " file" : " files");
     if (const guests::Lines ids = renaming::guests_of_node(context, name); !ids.empty()) {
         what += std::string(", including the configuration of the ") +
-                (ids.size() == 1 ? "guest " : "guests ") + guests::joined(ids);
+                (ids.size() == 1 ? "guest " : "guests ") + totem::joined(ids);
     }
     const auto answer = values.flag("yes") ? dialog::Answer::kNone
                                            : dialog::ask(context, {"Also delete " + what + '?'});
@@ -45,17 +46,18 @@ bool wants_directory_removed(Context& context, const Values& values, const std::
     return answer == dialog::Answer::kYes;
 }
 
-Error confirm_is_off(Context& context, const Values& values, const std::string& name) {
+Result<void> confirm_is_off(Context& context, const Values& values, const std::string& name) {
     if (values.flag("yes") ||
         dialog::agrees(context,
                        {"The cluster has no quorum without " + name +
                         ". If that node is only cut off, both sides may act "
                         "independently.\nIs it switched off, or has it run 'pvecm leave'?"})) {
-        return std::nullopt;
+        return {};
     }
-    return "cluster not ready - no quorum?\nIf " + name +
-           " is switched off, or has run 'pvecm leave', remove it with: pvecm delnode " + name +
-           " -yes";
+    return std::unexpected{
+        "cluster not ready - no quorum?\nIf " + name +
+        " is switched off, or has run 'pvecm leave', remove it with: pvecm delnode " + name +
+        " -yes"};
 }
 
 // A removed node that only reaches qnetd blocks its vote. Scripts expect no question here.
@@ -120,15 +122,13 @@ std::string not_known_but(const std::string& name, const totem::config::NodeConf
 }
 
 // Such a node's directory has its short name, and must not pass for that of a removed node.
-Error check_not_listed_with_domain(const totem::config::ClusterConfig& config,
-                                   const std::string& name) {
+Result<void> check_not_listed_with_domain(const totem::config::ClusterConfig& config,
+                                          const std::string& name) {
     const auto node = std::ranges::find_if(config.nodes, [&](const auto& listed) {
         return renaming::short_name(listed.name) == name;
     });
-    if (node == config.nodes.end()) {
-        return std::nullopt;
-    }
-    return not_known_but(name, *node);
+    return node == config.nodes.end() ? Result<void>{}
+                                      : std::unexpected{not_known_but(name, *node)};
 }
 
 // The listed node whose name differs only in its domain or case. The files' lines mean that node.
@@ -159,44 +159,46 @@ void list_mentions_after_removal(Context& context, const totem::config::ClusterC
     }
 }
 
-Error delete_node(Context& context, const Values& values) {
+Result<void> delete_node(Context& context, const Values& values) {
     const auto view = view_of_cluster(context);
     const auto file = view ? read_shared_config(context) : std::unexpected{view.error()};
     if (!file) {
-        return file.error();
+        return std::unexpected{file.error()};
     }
     const std::string& given = values.text("node");
     const auto* node = find_node(file->config, given);
     const std::uint32_t id = node != nullptr ? id_of(context.host, file->config, *node) : 0;
     const std::string name = node != nullptr && !node->name.empty() ? node->name : given;
     if (totem::NodeId{id} == view->self || name == local_node_name(context)) {
-        return "Cannot delete myself from cluster!\nUse 'pvecm leave', or run this on another node";
+        return std::unexpected{
+            "Cannot delete myself from cluster!\nUse 'pvecm leave', or run this on another node"};
     }
-    if (Error error =
-            node == nullptr ? check_not_listed_with_domain(file->config, name) : std::nullopt) {
-        return error;
+    if (auto done =
+            node == nullptr ? check_not_listed_with_domain(file->config, name) : Result<void>{};
+        !done) {
+        return done;
     }
     // What a node that left, or an interrupted run, may have left behind.
     const bool remains = has_directory(context, name) ||
                          StagedChange::was_interrupted(context, removal_subject(given)) ||
-                         std::ranges::count(view->listed, name, &ListedNode::name) != 0;
+                         std::ranges::contains(view->listed, name, &ListedNode::name);
     if (node == nullptr && !remains) {
-        return refuse_unknown(context, file->config, given);
+        return std::unexpected{refuse_unknown(context, file->config, given)};
     }
     if (node != nullptr) {
         list_mentions(context, name, Listing::kReplication);
     }
     const bool is_off = node != nullptr && only_missing_node(*view, id);
-    if (Error error = is_off ? confirm_is_off(context, values, name) : std::nullopt) {
-        return error;
+    if (auto done = is_off ? confirm_is_off(context, values, name) : Result<void>{}; !done) {
+        return done;
     }
     if (!is_off && node != nullptr && !is_member(*view, id) &&
         !agrees_beside_device(context, values, file->config, name)) {
-        return "nothing was changed";
+        return std::unexpected{"nothing was changed"};
     }
     const bool purge = wants_directory_removed(context, values, name);
-    if (Error error = remove_node(context, {name, is_off, purge, given})) {
-        return error;
+    if (auto done = remove_node(context, {name, is_off, purge, given}); !done) {
+        return done;
     }
     if (keeps_device_paused(context, values)) {
         context.out << "The QDevice stays paused. To resume it, run: pvecm qdevice repair\n";
@@ -204,7 +206,7 @@ Error delete_node(Context& context, const Values& values) {
         fit_device_to_nodes(context, context.out);
     }
     list_mentions_after_removal(context, file->config, name, node != nullptr);
-    return std::nullopt;
+    return {};
 }
 
 int run_delnode(Context& context, const Values& values) {

@@ -9,7 +9,6 @@
 // Source: pvecm.md 4 (expected), properties.md Q9.
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <ostream>
 #include <string>
@@ -21,6 +20,7 @@
 #include "pvecm/commands/look.h"
 #include "pvecm/lowered_votes.h"
 #include "pvecm/proxmox/proxmox.h"
+#include "totem/core/parse_number.h"
 #include "totem/core/votes.h"
 #include "totem/process/wait_until.h"
 #include "totemctl/engine/quorum_text.h"
@@ -92,9 +92,7 @@ std::chrono::milliseconds longest_wait_for_cfsd(Context& context) {
     const auto keys = context.cluster.keys(prefix);
     for (const std::string& name : {prefix + "token", prefix + "consensus"}) {
         const std::string text = keys && keys->contains(name) ? keys->at(name) : "";
-        std::uint32_t ms = 0;
-        std::from_chars(text.data(), text.data() + text.size(), ms);
-        wait += std::chrono::milliseconds(ms);
+        wait += std::chrono::milliseconds(totem::leading_number<std::uint32_t>(text).value_or(0));
     }
     return wait;
 }
@@ -126,8 +124,8 @@ void await_cfsd_after_override(Context& context) {
 }
 
 int set(Context& context, const View& view, std::uint32_t votes) {
-    if (const auto error = context.cluster.set_expected(votes)) {
-        context.err << error->text << '\n';
+    if (const auto done = context.cluster.set_expected(votes); !done) {
+        context.err << done.error().text << '\n';
         return kRefused;
     }
     const auto missing = missing_nodes(view);
@@ -151,8 +149,8 @@ int run_expected(Context& context, const Values& values) {
         context.err << totemctl::kNoExpectedVotes << '\n';
         return kRefused;
     }
-    if (const auto why = useless(view, votes)) {
-        context.err << "Unable to set expected votes: " << *why << '\n';
+    if (const auto useful = check_expected_votes(view, votes); !useful) {
+        context.err << "Unable to set expected votes: " << useful.error() << '\n';
         return kRefused;
     }
     const auto missing = missing_nodes(view);

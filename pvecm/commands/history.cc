@@ -3,7 +3,6 @@
 // Exit status: 0 done; 1 cfsd refuses or does not answer, or there is no such version; 255 for a
 // wrong command line.
 #include <algorithm>
-#include <charconv>
 #include <ctime>
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -25,6 +24,7 @@
 #include "pvecm/history/unified_diff.h"
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/tree_path.h"
+#include "totem/core/parse_number.h"
 #include "totem/host/follow_quorum.h"
 
 namespace pvecm {
@@ -42,13 +42,8 @@ Named split_version(const std::string& typed) {
     if (at == std::string::npos) {
         return {typed, std::nullopt};
     }
-    const std::string_view digits = std::string_view(typed).substr(at + 1);
-    std::uint64_t number = 0;
-    const auto parsed = std::from_chars(digits.begin(), digits.end(), number);
-    if (parsed.ec == std::errc{} && parsed.ptr == digits.end()) {
-        return {typed.substr(0, at), number};
-    }
-    return {typed, std::nullopt};
+    const auto number = totem::parse_number<std::uint64_t>(typed.substr(at + 1));
+    return {number ? typed.substr(0, at) : typed, number};
 }
 
 std::optional<std::uint32_t> chosen_node(const Values& values, const FilesStatus& status) {
@@ -60,7 +55,7 @@ std::optional<std::uint32_t> chosen_node(const Values& values, const FilesStatus
     return node_called(*wanted, status, {ids.begin(), ids.end()});
 }
 
-totem::Result<control::HistoryFilter> filter_of(const Values& values) {
+Result<control::HistoryFilter> filter_of(const Values& values) {
     const std::string* by = values.find("by");
     control::HistoryFilter filter{.guest = values.number("guest"), .by = by != nullptr ? *by : ""};
     const std::time_t now = std::time(nullptr);

@@ -20,8 +20,8 @@ int run_keygen(Context& context, const Values& values) {
         context.err << "key file '" << path << "' already exists\n";
         return kFailed;
     }
-    if (const auto error = make_key_file(context.host, path)) {
-        context.err << *error << '\n';
+    if (const auto done = make_key_file(context.host, path); !done) {
+        context.err << done.error() << '\n';
         return kFailed;
     }
     context.out << "Writing corosync key to " << path << ".\n";

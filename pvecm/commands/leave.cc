@@ -17,10 +17,10 @@
 #include "pvecm/membership/node_entry.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/membership/sponsor.h"
-#include "pvecm/new_file.h"
 #include "pvecm/sleep/sleep_change.h"
 #include "totem/config/device.h"
 #include "totem/core/quoting.h"
+#include "totem/host/durable_file.h"
 #include "totem/process/wait_until.h"
 
 namespace pvecm {
@@ -28,16 +28,16 @@ namespace pvecm {
 namespace membership {
 namespace {
 
-Error stop_device_daemon(Context& context) {
+Result<void> stop_device_daemon(Context& context) {
     if (!context.daemons.is_running(Daemon::kQdevice)) {
-        return std::nullopt;
+        return {};
     }
-    const Error error = context.daemons.set_enabled(Daemon::kQdevice, false);
-    return error ? error : context.daemons.stop(Daemon::kQdevice);
+    const auto done = context.daemons.set_enabled(Daemon::kQdevice, false);
+    return done ? context.daemons.stop(Daemon::kQdevice) : done;
 }
 
 // Whether the others know that this node is gone. Without quorum it cannot tell them.
-totem::Result<bool> leave_node_list(Context& context) {
+Result<bool> leave_node_list(Context& context) {
     const auto view = context.cluster.look();
     const auto file = read_shared_config(context);
     if (!view || !file) {
@@ -50,20 +50,19 @@ totem::Result<bool> leave_node_list(Context& context) {
     if (self == config.nodes.end() || config.nodes.size() == 1) {
         return true;
     }
-    if (const Error error = check_not_last_awake(context, view->self)) {
-        return std::unexpected{*error};
+    if (const auto done = check_not_last_awake(context, view->self); !done) {
+        return std::unexpected{done.error()};
     }
     if (!Cfsd(context).takes_writes() || view->members.size() == 1) {
         return false;
     }
     context.out << "removing this node from the node list\n" << std::flush;
     const std::string name = self->name.empty() ? self->addresses.front().text : self->name;
-    if (const Error error = remove_node(context, {name})) {
-        return std::unexpected{*error};
-    }
+    auto done = remove_node(context, {name});
     // While this node's old node list is at qnetd, the others wait for the device's vote.
-    if (const Error error = stop_device_daemon(context)) {
-        return std::unexpected{*error};
+    done = done ? stop_device_daemon(context) : done;
+    if (!done) {
+        return std::unexpected{done.error()};
     }
     // A node that is still a member when the others reload stays in their expected votes, so it
     // stops at once. But the last node of two would then have no quorum until it has reloaded.
@@ -82,7 +81,7 @@ totem::Result<bool> leave_node_list(Context& context) {
 using Purge = std::optional<std::set<std::string>>;
 
 // Guests under any other name may be this node's own, from before it was renamed.
-Error purge_directory(Context& context, const std::string& name, bool of_member) {
+Result<void> purge_directory(Context& context, const std::string& name, bool of_member) {
     const auto has_files = [&](const char* kind) {
         return count_node_files(context, name + '/' + kind) != 0;
     };
@@ -91,10 +90,10 @@ Error purge_directory(Context& context, const std::string& name, bool of_member)
     }
     context.out << "keeping " << node_directory(context, name).string()
                 << ": it has guests, and belongs to no other member\n";
-    return std::nullopt;
+    return {};
 }
 
-Error remove_cluster_files(Context& context, const Purge& purge) {
+Result<void> remove_cluster_files(Context& context, const Purge& purge) {
     namespace fs = std::filesystem;
     std::error_code error;
     // The id goes second, so that its removal can never reach the cluster.
@@ -105,7 +104,7 @@ Error remove_cluster_files(Context& context, const Purge& purge) {
     }
     for (const fs::path& file : files) {
         if (fs::remove(file, error); error) {
-            return "cannot remove '" + file.string() + "' - " + error.message();
+            return std::unexpected{"cannot remove '" + file.string() + "' - " + error.message()};
         }
     }
     std::vector<std::string> others;
@@ -114,62 +113,64 @@ Error remove_cluster_files(Context& context, const Purge& purge) {
         others.push_back(at->path().filename());
     }
     std::erase(others, local_node_name(context));
-    Error failure;
+    Result<void> done;
     for (const std::string& name : others) {
-        failure = failure ? failure : purge_directory(context, name, purge->contains(name));
+        done = done ? purge_directory(context, name, purge->contains(name)) : done;
     }
-    return failure ? failure : make_node_directory(context, local_node_name(context));
+    return done ? make_node_directory(context, local_node_name(context)) : done;
 }
 
 // The host's corosync.conf goes last, so that an interrupted run can be repeated.
-Error separate(Context& context, const LocalState& state, const Purge& purge) {
+Result<void> separate(Context& context, const LocalState& state, const Purge& purge) {
     context.out << "stopping cfsd and totemd\n" << std::flush;
-    Error error = stop_device_daemon(context);
-    error = error ? error : stop_daemons(context);
-    if (error) {
-        return error;
+    auto done = stop_device_daemon(context);
+    done = done ? stop_daemons(context) : done;
+    if (!done) {
+        return done;
     }
     const auto backup = state.new_backup_path("before-leave");
     context.out << "backup old database to '" << backup.string() << "'\n" << std::flush;
-    error = state.back_up(backup);
-    error = error ? error : context.daemons.start(Daemon::kLocalFiles);
-    error = error ? error : wait_writable(context);
-    error = error ? error : remove_cluster_files(context, purge);
-    error = error ? error : context.daemons.stop(Daemon::kLocalFiles);
-    error = error ? error : state.remove_configuration();
-    if (error) {
-        return error;
+    done = state.back_up(backup);
+    done = done ? context.daemons.start(Daemon::kLocalFiles) : done;
+    done = done ? wait_writable(context) : done;
+    done = done ? remove_cluster_files(context, purge) : done;
+    done = done ? context.daemons.stop(Daemon::kLocalFiles) : done;
+    done = done ? state.remove_configuration() : done;
+    if (!done) {
+        return done;
     }
-    remove_file(LocalState::journal_path(context));
+    totem::host::remove_file(LocalState::journal_path(context));
     context.out << "starting cfsd\n" << std::flush;
-    error = context.daemons.start(Daemon::kFiles);
-    return error ? error : wait_writable(context);
+    done = context.daemons.start(Daemon::kFiles);
+    return done ? wait_writable(context) : done;
 }
 
-Error leave_cluster(Context& context, const Values& values) {
+Result<void> leave_cluster(Context& context, const Values& values) {
     std::error_code ignored;
     bool in_cluster = context.config.exists() ||
                       std::filesystem::exists(LocalState::journal_path(context), ignored);
     const auto look_in_files = [&] {
         in_cluster = std::filesystem::exists(context.shared_config_path, ignored);
     };
-    if (Error error = in_cluster ? std::nullopt : with_files_mounted(context, look_in_files)) {
-        return error;
+    if (auto done = in_cluster ? Result<void>{} : with_files_mounted(context, look_in_files);
+        !done) {
+        return done;
     }
     if (!in_cluster) {
-        return view_of_cluster(context).error();
+        return std::unexpected{view_of_cluster(context).error()};
     }
     Join interrupted(context, {}, context.out);
     const auto restores = interrupted.has_guests_in_backup();
     if (!restores) {
-        return restores.error();
+        return std::unexpected{restores.error()};
     }
     const std::string name = local_node_name(context);
     const dialog::Question question{
         "Separate " + name + " from its cluster? It keeps a copy of the files.",
         dialog::Unattended::kAgreesWithoutTerminal};
-    if (Error error = values.flag("yes") ? std::nullopt : dialog::refusal(context, question)) {
-        return error;
+    if (auto done = values.flag("yes") ? Result<void>{} : dialog::confirm(context, question);
+        !done) {
+        return done;
     }
     const auto text = read_text(context.config.path());
     const auto file = text ? parse_config(*text) : std::unexpected{text.error()};
@@ -178,11 +179,11 @@ Error leave_cluster(Context& context, const Values& values) {
     const Purge purge = values.flag("purge") ? Purge{members} : std::nullopt;
     const auto unlisted = leave_node_list(context);
     if (!unlisted) {
-        return unlisted.error();
+        return std::unexpected{unlisted.error()};
     }
     const LocalState state(context, key_path.empty() ? context.key_path : key_path);
-    if (Error error = *restores ? interrupted.give_up() : separate(context, state, purge)) {
-        return error;
+    if (auto done = *restores ? interrupted.give_up() : separate(context, state, purge); !done) {
+        return done;
     }
     context.out << "successfully separated node '" << name << "' from the cluster.\n";
     if (!*unlisted) {
@@ -192,12 +193,13 @@ Error leave_cluster(Context& context, const Values& values) {
                device_kind(file->config) == totem::config::DeviceKind::kFfsplit) {
         context.out << "The cluster has a quorum device, so run there: pvecm qdevice repair\n";
     }
-    return std::nullopt;
+    return {};
 }
 
 int run_leave(Context& context, const Values& values) {
     const auto lock = LocalLock::take(context.lock_path);
-    return exit_status(context, lock ? leave_cluster(context, values) : lock.error());
+    return exit_status(context,
+                       lock ? leave_cluster(context, values) : std::unexpected{lock.error()});
 }
 
 }  // namespace

@@ -16,8 +16,8 @@ int run_link(Context& context, const Values& values) {
     if (values.find("priority") != nullptr) {
         priority = static_cast<std::uint8_t>(values.number("priority"));
     }
-    if (const Error error = links.run(values.rest(), priority)) {
-        return refuse_change(context, *error);
+    if (const auto done = links.run(values.rest(), priority); !done) {
+        return refuse_change(context, done.error());
     }
     context.out << report_text(links.report(), values.flag("json"));
     return kDone;

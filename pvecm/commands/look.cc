@@ -14,7 +14,7 @@ Looked look(Context& context) {
     return look(context, [&context] { return context.cluster.look(); });
 }
 
-Looked look(Context& context, const std::function<totem::Result<View, ClusterError>()>& ask) {
+Looked look(Context& context, const std::function<Result<View, ClusterError>()>& ask) {
     if (!context.config.exists()) {
         context.err << membership::not_in_cluster_text(context) << '\n';
         return {std::nullopt, Proxmox::of(context) ? ENOENT : kFailed};  // as Proxmox's pvecm exits
@@ -27,8 +27,8 @@ Looked look(Context& context, const std::function<totem::Result<View, ClusterErr
     for (const std::string& complaint : view->complaints) {
         context.err << complaint << '\n';
     }
-    if (const auto renamed = membership::check_not_renamed(context, *view)) {
-        context.err << "warning: " << *renamed << '\n';
+    if (const auto named = membership::check_not_renamed(context, *view); !named) {
+        context.err << "warning: " << named.error() << '\n';
     }
     return {std::move(*view), kDone};
 }

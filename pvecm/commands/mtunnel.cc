@@ -1,7 +1,6 @@
 // `pvecm mtunnel` is the receiving end of a guest's migration, which the source runs over ssh.
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <istream>
@@ -16,6 +15,7 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/network_options.h"
+#include "totem/core/parse_number.h"
 #include "totem/net/file_descriptor.h"
 #include "totem/process/child_process.h"
 
@@ -40,23 +40,20 @@ std::string configured_migration_network(const Context& context) {
 }
 
 // This node's address in `network`; empty if no network is given.
-totem::Result<std::string> migration_address(Host& host, const std::string& network) {
+Result<std::string> migration_address(Host& host, const std::string& network) {
     if (network.empty()) {
         return std::string{};
     }
     const std::size_t slash = std::min(network.find('/'), network.size() - 1);
     const auto base = totem::config::IpAddress::parse(network.substr(0, slash));
-    const char* const end = network.data() + network.size();
-    unsigned prefix = 0;
-    const auto read = std::from_chars(network.data() + slash + 1, end, prefix);
-    if (!base || read.ec != std::errc{} || read.ptr != end ||
-        prefix > (base->is_v4() ? 32U : 128U)) {
+    const auto prefix = totem::parse_number<unsigned>(network.substr(slash + 1));
+    if (!base || !prefix || *prefix > (base->is_v4() ? 32U : 128U)) {
         return std::unexpected{"migration network '" + network +
                                "' is not of the form 10.1.2.0/24 or fd00::/64"};
     }
     std::set<std::string> found;
     for (const auto& interface : host.facts_for({}).interfaces) {
-        if (interface.up && interface.address.same_network(*base, prefix)) {
+        if (interface.up && interface.address.same_network(*base, *prefix)) {
             found.insert(interface.address.to_string());
         }
     }

@@ -47,8 +47,8 @@ std::uint32_t needed_mtu(const totem::config::TotemConfig& totem) {
     return std::clamp(totem.knet.mtu, kMtuMin, kMtuMax);
 }
 
-totem::Result<Survey> plan_survey(Context& context, const Values& values,
-                                  const std::vector<Machine>& machines) {
+Result<Survey> plan_survey(Context& context, const Values& values,
+                           const std::vector<Machine>& machines) {
     const totem::config::Verdict cluster = own_cluster(context);
     Networks networks = shared_networks(machines);
     if (const std::string* subnets = values.find("network")) {
@@ -87,13 +87,13 @@ void draw_progress(std::ostream& err, double done) {
         << static_cast<int>(done * 100) << " %" << std::flush;
 }
 
-totem::Result<Survey> take_survey(Context& context, const Values& values) {
+Result<Survey> take_survey(Context& context, const Values& values) {
     if (values.rest().size() > kPeersMax) {
         return std::unexpected{"at most " + std::to_string(kPeersMax) + " peers can be tested"};
     }
     Session session;
-    if (auto error = session.connect(context, values.rest())) {
-        return std::unexpected{std::move(*error)};
+    if (const auto done = session.connect(context, values.rest()); !done) {
+        return std::unexpected{done.error()};
     }
     auto survey = plan_survey(context, values, session.machines());
     if (!survey) {
@@ -111,12 +111,9 @@ totem::Result<Survey> take_survey(Context& context, const Values& values) {
             draw_progress(context.err, done);
         }
     };
-    auto error = session.measure(*survey, run);
+    const auto done = session.measure(*survey, run);
     context.err << (terminal ? "\r\033[K" : "") << std::flush;
-    if (error) {
-        return std::unexpected{std::move(*error)};
-    }
-    return survey;
+    return done ? std::move(survey) : std::unexpected{done.error()};
 }
 
 int run_preflight(Context& context, const Values& values) {

@@ -21,13 +21,12 @@ namespace pvecm {
 
 namespace {
 
-// Functions here that return a text return their error, or nothing.
 bool has_device_section(const ConfigChange& file) {
     return device_kind(file.config()) != totem::config::DeviceKind::kNone;
 }
 
-std::string confirm_others_are_off(Context& context, const Values& values,
-                                   const std::string& offline) {
+Result<void> confirm_others_are_off(Context& context, const Values& values,
+                                    const std::string& offline) {
     if (values.flag("yes") ||
         dialog::agrees(
             context,
@@ -38,29 +37,29 @@ std::string confirm_others_are_off(Context& context, const Values& values,
              dialog::Unattended::kRefusesUnlessPiped})) {
         return {};
     }
-    return "nothing was changed. If " + offline +
-           " is switched off, or has run 'pvecm leave', run: pvecm qdevice remove -yes";
+    return std::unexpected{
+        "nothing was changed. If " + offline +
+        " is switched off, or has run 'pvecm leave', run: pvecm qdevice remove -yes"};
 }
 
 // This node comes last, since its own state shows whether the command has finished.
-std::string on_others_first(NodeSessions& sessions, const Message& request) {
+Result<void> on_others_first(NodeSessions& sessions, const Message& request) {
     auto& hosts = sessions.hosts();
     for (auto& host : std::views::reverse(hosts)) {
         if (const Reply done = host.call("qdevice", request); !done) {
-            return done.error() + "\nRepeat the command to finish it";
+            return std::unexpected{done.error() + "\nRepeat the command to finish it"};
         }
     }
     return {};
 }
 
-std::string drop_device_on_hosts(Context& context, NodeSessions& sessions,
-                                 const ConfigChange& draft, const WrittenConfig& file) {
-    if (std::string error = on_others_first(sessions, {{"step", "unlist"}, {"data", file.text}});
-        !error.empty()) {
-        return error;
+Result<void> drop_device_on_hosts(Context& context, NodeSessions& sessions,
+                                  const ConfigChange& draft, const WrittenConfig& file) {
+    if (auto done = on_others_first(sessions, {{"step", "unlist"}, {"data", file.text}}); !done) {
+        return done;
     }
-    if (const auto error = context.cluster.reload()) {
-        return error->text;
+    if (const auto done = context.cluster.reload(); !done) {
+        return std::unexpected{done.error().text};
     }
     // A member's late reload would end the override that may follow.
     const auto layout = layout_of(context, file.text);
@@ -71,9 +70,10 @@ std::string drop_device_on_hosts(Context& context, NodeSessions& sessions,
                view->sums.highest_expected <= std::max(layout.expected(), layout.node_votes());
     };
     return totem::process::wait_until(loaded, std::chrono::seconds{30})
-               ? std::string{}
-               : "the QDevice's votes are still expected; pvecm explain says why. Then repeat the "
-                 "command";
+               ? Result<void>{}
+               : std::unexpected{
+                     "the QDevice's votes are still expected; pvecm explain says why. "
+                     "Then repeat the command"};
 }
 
 // cfsd may bring the members' file into /etc/pve before pvecm does.
@@ -87,7 +87,7 @@ bool cfsd_took_hosts_file(Context& context) {
 
 // A sleeper would miss the change, and could then get the device's vote by its old file. Without
 // that vote, removing the device is the only way back to quorum.
-std::string why_device_stays(const totem::config::ClusterConfig& config, bool device_votes) {
+Result<void> check_device_may_go(const totem::config::ClusterConfig& config, bool device_votes) {
     const auto sleeper =
         std::ranges::find_if(config.nodes, [](const auto& node) { return node.asleep; });
     if (sleeper == config.nodes.end() || config.quorum.device.model.empty() || !device_votes) {
@@ -95,10 +95,11 @@ std::string why_device_stays(const totem::config::ClusterConfig& config, bool de
     }
     const std::string name =
         sleeper->name.empty() ? std::to_string(sleeper->nodeid) : sleeper->name;
-    return "the QDevice is needed while " + name +
-           " is asleep. Start both nodes, run 'pvecm wake " + totem::shell_word(name) +
-           "', and repeat the command. If a node is gone for good, first remove it with 'pvecm "
-           "delnode'";
+    return std::unexpected{
+        "the QDevice is needed while " + name + " is asleep. Start both nodes, run 'pvecm wake " +
+        totem::shell_word(name) +
+        "', and repeat the command. If a node is gone for good, first remove it with 'pvecm "
+        "delnode'"};
 }
 
 struct ReachedNodes {
@@ -106,24 +107,26 @@ struct ReachedNodes {
     std::string offline;  // their names
 };
 
-std::string stop_device_and_run(NodeSessions& sessions, StagedChange& change) {
-    std::string error = on_others_first(sessions, {{"step", "remove"}});
-    error = error.empty() ? change.run().value_or("") : error;
-    return error.empty() ? error : error + "\nKeep all nodes running until the QDevice is removed";
+Result<void> stop_device_and_run(NodeSessions& sessions, StagedChange& change) {
+    auto done = on_others_first(sessions, {{"step", "remove"}});
+    done = done ? change.run() : done;
+    return done ? done
+                : std::unexpected{done.error() +
+                                  "\nKeep all nodes running until the QDevice is removed"};
 }
 
 // Unless they are stopped first, the daemons vote until no node counts on them.
-std::string unlist_device(Context& context, const Values& values, ReachedNodes& nodes,
-                          ConfigChange& draft, StagedChange& change) {
+Result<void> unlist_device(Context& context, const Values& values, ReachedNodes& nodes,
+                           ConfigChange& draft, StagedChange& change) {
     remove_device_section(draft);
     const auto target = draft.preview();
     const auto seen = target ? observe(context, draft.config()) : std::unexpected{target.error()};
     if (!seen) {
-        return seen.error();
+        return std::unexpected{seen.error()};
     }
-    std::string error = why_device_stays(draft.config(), seen->device_voting);
-    if (!error.empty()) {
-        return error;
+    auto done = check_device_may_go(draft.config(), seen->device_voting);
+    if (!done) {
+        return done;
     }
     const auto layout = layout_of(context, target->text);
     const std::uint64_t version = draft.config().totem.config_version;
@@ -137,25 +140,25 @@ std::string unlist_device(Context& context, const Values& values, ReachedNodes& 
             .written = unlisted && !stranded}};
     const auto removal = plan_device_removal(options.request, *seen);
     if (!nodes.offline.empty() && removal.needs_others_off) {
-        error = confirm_others_are_off(context, values, nodes.offline);
+        done = confirm_others_are_off(context, values, nodes.offline);
         options.request.off = reconfig::change::without(layout.ids(), seen->online(layout.ids()));
     }
-    if (error.empty() && removal.starts_on_hosts) {
-        error = drop_device_on_hosts(context, nodes.online, draft, *target);
+    if (done && removal.starts_on_hosts) {
+        done = drop_device_on_hosts(context, nodes.online, draft, *target);
     }
-    if (!error.empty()) {
-        return error;
+    if (!done) {
+        return done;
     }
     if (!options.request.written) {
         options.base = config_in_use(context).text;
     }
     const bool on_hosts = options.base && layout_of(context, *options.base).device_votes == 0;
-    error = change.plan(draft, std::move(options)).value_or("");
-    if (error.empty()) {
-        error = removal.stops_device_first ? stop_device_and_run(nodes.online, change)
-                                           : change.run().value_or("");
+    done = change.plan(draft, std::move(options));
+    if (done) {
+        done =
+            removal.stops_device_first ? stop_device_and_run(nodes.online, change) : change.run();
     }
-    return error.empty() || (on_hosts && cfsd_took_hosts_file(context)) ? std::string{} : error;
+    return done || (on_hosts && cfsd_took_hosts_file(context)) ? Result<void>{} : done;
 }
 
 // Takes the offline nodes out of `cluster`, and returns their names.
@@ -165,37 +168,38 @@ std::string leave_out_offline(ClusterNodes& cluster) {
         names[node.id] = label_of(node);
     }
     std::erase_if(cluster.nodes, [&](const auto& node) {
-        return std::ranges::count(cluster.offline, node.id) != 0;
+        return std::ranges::contains(cluster.offline, node.id);
     });
     return names_text(cluster.offline, names);
 }
 
-std::string take_down_device(Context& context, const Values& values) {
+Result<void> take_down_device(Context& context, const Values& values) {
     const bool interrupted = StagedChange::was_interrupted(context, "qdevice remove");
     StagedChange change{context, "qdevice remove"};
     auto cluster = ClusterNodes::read(context);
     // Not begin(): after drop_device_on_hosts(), the cluster's file is older than this node's.
     const auto shared = read_text(context.shared_config_path);
     if (!cluster || !shared) {
-        return cluster ? check_mounted(context).value_or(shared.error()) : cluster.error();
+        return std::unexpected{cluster ? check_mounted(context).error_or(shared.error())
+                                       : cluster.error()};
     }
     auto draft = ConfigChange::replace(context, *shared, context.shared_config_path);
     if (!draft) {
-        return draft.error();
+        return std::unexpected{draft.error()};
     }
     if (!has_device_section(*draft) && !interrupted && !has_device_store()) {
-        return "No QDevice configured!";
+        return std::unexpected{"No QDevice configured!"};
     }
     const std::string offline = leave_out_offline(*cluster);
     auto sessions = NodeSessions::open(context, *cluster);
     if (!sessions) {
-        return sessions.error();
+        return std::unexpected{sessions.error()};
     }
     ReachedNodes nodes{std::move(*sessions), offline};
-    std::string error = unlist_device(context, values, nodes, *draft, change);
-    error = error.empty() ? on_others_first(nodes.online, {{"step", "remove"}}) : error;
-    if (!error.empty()) {
-        return error;
+    auto done = unlist_device(context, values, nodes, *draft, change);
+    done = done ? on_others_first(nodes.online, {{"step", "remove"}}) : done;
+    if (!done) {
+        return done;
     }
     change.finish();
     if (!offline.empty()) {
@@ -206,14 +210,14 @@ std::string take_down_device(Context& context, const Values& values) {
 }
 
 int run_qdevice_repair(Context& context, const Values& /*values*/) {
-    const auto error = repair_device(context, context.out);
-    return error ? refuse_change(context, *error) : kDone;
+    const auto done = repair_device(context, context.out);
+    return done ? kDone : refuse_change(context, done.error());
 }
 
 int run_qdevice_remove(Context& context, const Values& values) {
-    const std::string error = take_down_device(context, values);
-    context.out << (error.empty() ? "Removed Qdevice.\n" : "");
-    return error.empty() ? kDone : refuse_change(context, error);
+    const auto done = take_down_device(context, values);
+    context.out << (done ? "Removed Qdevice.\n" : "");
+    return done ? kDone : refuse_change(context, done.error());
 }
 
 }  // namespace

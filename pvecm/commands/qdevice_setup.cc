@@ -27,12 +27,11 @@ void inform(Context& context, const std::string& text) {
     context.out << "\nINFO: " << text << '\n' << std::flush;
 }
 
-// Functions here that return a text return their error, or nothing.
-std::string on_all_nodes(NodeSessions& sessions, const std::string& step,
-                         const std::string& data = {}) {
+Result<void> on_all_nodes(NodeSessions& sessions, const std::string& step,
+                          const std::string& data = {}) {
     const auto replies =
         sessions.call_all("qdevice", {{"step", step}, {"data", data}}, kDeviceStepTimeout);
-    return replies ? std::string{} : replies.error();
+    return replies ? Result<void>{} : std::unexpected{replies.error()};
 }
 
 Reply device_step(RemoteHost& node, const std::string& step, const std::string& data) {
@@ -45,73 +44,75 @@ struct Authority {
     std::string certificate{};
 
     // Over ssh, the host keeps a copy of the certificate under `name`.
-    [[nodiscard]] totem::Result<std::string> sign(const std::string& name,
-                                                  const std::string& request) const {
+    [[nodiscard]] Result<std::string> sign(const std::string& name,
+                                           const std::string& request) const {
         return archive ? archive->sign(request) : qnetd_sign(host, name, request);
     }
 };
 
-std::string read_authority(Context& context, Authority& authority) {
+Result<void> read_authority(Context& context, Authority& authority) {
     if (!authority.archive) {
         inform(context, "initializing qnetd server");
     }
     const auto certificate =
         authority.archive ? authority.archive->authority() : qnetd_authority(authority.host);
     authority.certificate = certificate ? *certificate : "";
-    return certificate ? "" : certificate.error();
+    return certificate ? Result<void>{} : std::unexpected{certificate.error()};
 }
 
 // qnetd knows a cluster only by its name, so the nodes of two would take each other's place.
-std::string why_name_is_taken(const std::string& host, const totem::config::ClusterConfig& config,
-                              const SignRequest& sign = {}) {
+Result<void> check_name_is_free(const std::string& host, const totem::config::ClusterConfig& config,
+                                const SignRequest& sign = {}) {
     const QnetdAddress qnetd = qnetd_at(host, config);
     if (!config.quorum.device.model.empty()) {
         const auto trusted = device_authority();
         if (host == device_net_option(config, "host") ||
-            (trusted && !check_qnetd(qnetd, *trusted))) {
+            (trusted && check_qnetd(qnetd, *trusted))) {
             return {};  // this cluster uses it
         }
     }
     const auto taken = qnetd_serves(qnetd, config.totem.cluster_name, sign);
     if (!taken || !*taken) {
-        return taken ? "" : taken.error();
+        return taken ? Result<void>{} : std::unexpected{taken.error()};
     }
-    return "the qnetd on " + host + " already serves a cluster called '" +
-           totem::printable_text(config.totem.cluster_name) +
-           "', and cannot tell two of one name apart. Nothing was changed.\n"
-           "'corosync-qnetd-tool -l' there lists its nodes. If one was removed from this cluster, "
-           "switch it off. Otherwise use another qnetd, or give this cluster another cluster_name "
-           "with: pvecm config apply -offline FILE";
+    return std::unexpected{
+        "the qnetd on " + host + " already serves a cluster called '" +
+        totem::printable_text(config.totem.cluster_name) +
+        "', and cannot tell two of one name apart. Nothing was changed.\n"
+        "'corosync-qnetd-tool -l' there lists its nodes. If one was removed from this cluster, "
+        "switch it off. Otherwise use another qnetd, or give this cluster another cluster_name "
+        "with: pvecm config apply -offline FILE"};
 }
 
-std::string why_qnetd_is_unfit(const Authority& authority,
-                               const totem::config::ClusterConfig& config) {
-    if (check_qnetd(qnetd_at(authority.host, config), authority.certificate) ==
+Result<void> check_qnetd_is_fit(const Authority& authority,
+                                const totem::config::ClusterConfig& config) {
+    if (check_qnetd(qnetd_at(authority.host, config), authority.certificate).error_or("") ==
         kQnetdHasOtherDatabase) {
-        return "corosync-qnetd on " + authority.host +
-               " still runs with an earlier certificate database. Restart it there, and repeat "
-               "this command";
+        return std::unexpected{
+            "corosync-qnetd on " + authority.host +
+            " still runs with an earlier certificate database. Restart it there, and repeat "
+            "this command"};
     }
-    return why_name_is_taken(authority.host, config, [&authority](const std::string& request) {
+    return check_name_is_free(authority.host, config, [&authority](const std::string& request) {
         return authority.sign("pvecm-probe", request);
     });
 }
 
 // It begins by stopping the nodes' daemons, and deleting their certificates.
-std::string make_certificates(Context& context, NodeSessions& sessions,
-                              const std::string& cluster_name, const Authority& authority) {
+Result<void> make_certificates(Context& context, NodeSessions& sessions,
+                               const std::string& cluster_name, const Authority& authority) {
     const std::optional<QnetdArchive>& archive = authority.archive;
     inform(context, "copying CA cert and initializing on all nodes");
-    std::string error = on_all_nodes(sessions, "remove");
-    error = error.empty() ? on_all_nodes(sessions, "init", authority.certificate) : error;
-    if (!error.empty()) {
-        return error;
+    auto ready = on_all_nodes(sessions, "remove");
+    ready = ready ? on_all_nodes(sessions, "init", authority.certificate) : ready;
+    if (!ready) {
+        return ready;
     }
     RemoteHost& self = sessions.hosts().front();
     inform(context, "generating cert request");
     const Reply request = device_step(self, "request", cluster_name);
     if (!request) {
-        return request.error();
+        return std::unexpected{request.error()};
     }
     if (!archive) {
         inform(context, "copying exported cert request to qnetd server");
@@ -119,44 +120,46 @@ std::string make_certificates(Context& context, NodeSessions& sessions,
     inform(context, "sign and export cluster cert");
     const auto certificate = authority.sign(cluster_name, request->text("data"));
     if (!certificate) {
-        return certificate.error();
+        return std::unexpected{certificate.error()};
     }
     inform(context, "copy exported CRT");
     inform(context, "import certificate");
     const Reply bundle = device_step(self, "export", *certificate);
     if (!bundle) {
-        return bundle.error();
+        return std::unexpected{bundle.error()};
     }
     inform(context, "copy and import pk12 cert to all nodes");
     for (RemoteHost& node : std::span{sessions.hosts()}.subspan(1)) {
         if (const Reply done = device_step(node, "import", bundle->text("data")); !done) {
-            return done.error();
+            return std::unexpected{done.error()};
         }
     }
     return {};
 }
 
-std::string why_device_waits(Context& context) {
+Result<void> check_device_may_start(Context& context) {
     const auto file = ConfigChange::begin(context);
     const auto seen = file ? observe(context, file->config()) : std::unexpected{file.error()};
     if (!seen) {
-        return seen.error();
+        return std::unexpected{seen.error()};
     }
     const std::uint64_t version = file->config().totem.config_version;
     return majority_without_device(layout_of(context, file->text()), version, *seen).empty()
-               ? std::string{}
-               : "most nodes have left, and may have quorum without the QDevice. Bring them back";
+               ? Result<void>{}
+               : std::unexpected{
+                     "most nodes have left, and may have quorum without the QDevice. "
+                     "Bring them back"};
 }
 
-std::string start_devices(Context& context, NodeSessions& sessions, const std::string& port) {
+Result<void> start_devices(Context& context, NodeSessions& sessions, const std::string& port) {
     for (RemoteHost& node : sessions.hosts()) {
         inform(context,
                "start and enable corosync qdevice daemon on node '" + node.name() + "'...");
         if (const Reply done = node.call("qdevice", {{"step", "start"}}); !done) {
-            return done.error();
+            return std::unexpected{done.error()};
         }
     }
-    return await_device_votes(context, port).value_or("");
+    return await_device_votes(context, port);
 }
 
 std::string forced_setup(const Values& values) {
@@ -175,24 +178,26 @@ std::string how_to_replace(const Values& values) {
            forced_setup(values);
 }
 
-std::string why_no_device(const Values& values, const ClusterNodes& cluster, bool force) {
+Result<void> check_may_set_up(const Values& values, const ClusterNodes& cluster, bool force) {
     const std::string& name = cluster.config.totem.cluster_name;
     if (!force && !cluster.config.quorum.device.model.empty()) {
-        return "QDevice already configured!" + how_to_replace(values);
+        return std::unexpected{"QDevice already configured!" + how_to_replace(values)};
     }
     // The setup begins by stopping the device's daemons.
     if (cluster.nodes.size() == 1 &&
         device_kind(cluster.config) == totem::config::DeviceKind::kFfsplit &&
         !has_paused_device(cluster.config)) {
-        return "this node has quorum only with the QDevice's vote. First add a node, or run: "
-               "pvecm qdevice remove";
+        return std::unexpected{
+            "this node has quorum only with the QDevice's vote. First add a node, or run: "
+            "pvecm qdevice remove"};
     }
     if (!force && cluster.nodes.size() % 2 != 0 && !device_stays_paused(cluster.config)) {
-        return "Clusters with an odd node count are not officially supported!";
+        return std::unexpected{"Clusters with an odd node count are not officially supported!"};
     }
     const bool plain = !name.empty() && name.find_first_of("/\\,=+\"<>;") == std::string::npos;
-    return plain ? std::string{}
-                 : "a certificate needs a totem.cluster_name of letters, digits and hyphens";
+    return plain ? Result<void>{}
+                 : std::unexpected{
+                       "a certificate needs a totem.cluster_name of letters, digits and hyphens"};
 }
 
 struct DeviceSetup {
@@ -209,63 +214,61 @@ std::string unfinished_setup_text(const Values& values, const ClusterNodes& clus
     return text + "To finish the setup, run: " + forced_setup(values);
 }
 
-std::string install_device(Context& context, const Values& values, const ClusterNodes& cluster,
-                           StagedChange& change, const DeviceSetup& setup) {
+Result<void> install_device(Context& context, const Values& values, const ClusterNodes& cluster,
+                            StagedChange& change, const DeviceSetup& setup) {
     const std::string* network = values.find("network");
     auto sessions = NodeSessions::open(context, cluster, network != nullptr ? *network : "");
     if (!sessions) {
-        return sessions.error();
+        return std::unexpected{sessions.error()};
     }
     const auto states = sessions->call_all("qdevice", {{"step", "state"}}, kDeviceStepTimeout);
     if (!states) {
-        return states.error();
+        return std::unexpected{states.error()};
     }
     // With an archive, certificates are made again at no loss, so any node can repeat the command.
     if (!setup.replace && !setup.archive && !has_paused_device(cluster.config) &&
         std::ranges::any_of(*states, [](const Message& one) { return one.has("store"); })) {
-        return "QDevice certificate store already initialised, set force to delete!" +
-               how_to_replace(values);
+        return std::unexpected{
+            "QDevice certificate store already initialised, set force to delete!" +
+            how_to_replace(values)};
     }
     Authority authority{values.text("address"), setup.archive};
-    std::string error = change.begin().value_or("");
-    error = error.empty() ? read_authority(context, authority) : error;
-    error = error.empty() ? why_qnetd_is_unfit(authority, cluster.config) : error;
-    if (!error.empty()) {
-        return error;
+    auto done = change.begin();
+    done = done ? read_authority(context, authority) : done;
+    done = done ? check_qnetd_is_fit(authority, cluster.config) : done;
+    if (!done) {
+        return done;
     }
-    error = make_certificates(context, *sessions, cluster.config.totem.cluster_name, authority);
-    if (error.empty()) {
+    done = make_certificates(context, *sessions, cluster.config.totem.cluster_name, authority);
+    if (done) {
         inform(context, "add QDevice to cluster configuration");
-        error = change.run().value_or("");
+        done = change.run();
     }
-    if (error.empty() && !device_stays_paused(cluster.config)) {
+    if (done && !device_stays_paused(cluster.config)) {
         const std::string port = qnetd_at(authority.host, cluster.config).port;
-        error = why_device_waits(context);
-        error = error.empty() ? start_devices(context, *sessions, port) : error;
+        done = check_device_may_start(context);
+        done = done ? start_devices(context, *sessions, port) : done;
     }
-    return error.empty() ? error : error + unfinished_setup_text(values, cluster);
+    return done ? done : std::unexpected{done.error() + unfinished_setup_text(values, cluster)};
 }
 
 // The wait for the administrator comes before the lock and the change. A device that is listed but
 // does not vote would cost a cluster with two_node its tolerance of a failure.
-totem::Result<QnetdArchive> deliver_archive(Context& context, const Values& values, bool replace) {
+Result<QnetdArchive> deliver_archive(Context& context, const Values& values, bool replace) {
     const auto cluster = ClusterNodes::read(context);
-    std::string refusal =
-        cluster ? check_mounted(context).value_or(why_no_device(values, *cluster, replace))
-                : cluster.error();
+    auto done = cluster ? check_mounted(context) : std::unexpected{cluster.error()};
+    done = done ? check_may_set_up(values, *cluster, replace) : done;
     // A new archive would lock that cluster out, and so hide it.
-    refusal =
-        refusal.empty() ? why_name_is_taken(values.text("address"), cluster->config) : refusal;
-    if (!refusal.empty()) {
-        return std::unexpected{refusal};
+    done = done ? check_name_is_free(values.text("address"), cluster->config) : done;
+    if (!done) {
+        return std::unexpected{done.error()};
     }
     const std::string& path = values.text("archive");
     auto archive = QnetdArchive::open(context, path);
-    const auto error =
-        archive
-            ? archive->await_qnetd(context, qnetd_at(values.text("address"), cluster->config), path)
-            : std::nullopt;
-    return error ? std::unexpected{*error} : std::move(archive);
+    done = archive ? archive->await_qnetd(context,
+                                          qnetd_at(values.text("address"), cluster->config), path)
+                   : done;
+    return done ? std::move(archive) : std::unexpected{done.error()};
 }
 
 std::string setup_result_text(const totem::config::ClusterConfig& before) {
@@ -283,44 +286,44 @@ std::string setup_result_text(const totem::config::ClusterConfig& before) {
            "The QDevice votes for all nodes.";
 }
 
-std::string set_up_device(Context& context, const Values& values) {
+Result<void> set_up_device(Context& context, const Values& values) {
     const std::string subject = "qdevice setup " + values.text("address");
     const bool replace = values.flag("force") || StagedChange::was_interrupted(context, subject);
     DeviceSetup setup{replace};
     if (values.find("archive") == nullptr) {
         const auto installed = installed_config(context);
         if (!installed) {
-            return installed.error();
+            return std::unexpected{installed.error()};
         }
         setup.archive =
             QnetdArchive::used_by(context, qnetd_at(values.text("address"), *installed));
     } else if (auto delivered = deliver_archive(context, values, replace)) {
         setup.archive = std::move(*delivered);
     } else {
-        return delivered.error();
+        return std::unexpected{delivered.error()};
     }
     StagedChange change{context, subject};
     const auto cluster = ClusterNodes::read(context);
     auto draft = cluster ? ConfigChange::begin(context) : std::unexpected{cluster.error()};
     if (!draft) {
-        return draft.error();
+        return std::unexpected{draft.error()};
     }
-    std::string error = why_no_device(values, *cluster, replace);
-    if (error.empty()) {
+    auto done = check_may_set_up(values, *cluster, replace);
+    if (done) {
         reconfig::edit::set_device(draft->editor(), draft->config(), values.text("address"));
-        error = change.plan(*draft, {.request = {.concerns_all = true}}).value_or("");
+        done = change.plan(*draft, {.request = {.concerns_all = true}});
     }
-    error = error.empty() ? install_device(context, values, *cluster, change, setup) : error;
-    if (error.empty()) {
+    done = done ? install_device(context, values, *cluster, change, setup) : done;
+    if (done) {
         change.finish();
         context.out << '\n' << setup_result_text(cluster->config) << '\n';
     }
-    return error;
+    return done;
 }
 
 int run_qdevice_setup(Context& context, const Values& values) {
-    const std::string error = set_up_device(context, values);
-    return error.empty() ? kDone : refuse_change(context, error);
+    const auto done = set_up_device(context, values);
+    return done ? kDone : refuse_change(context, done.error());
 }
 
 }  // namespace

@@ -57,7 +57,7 @@ int serve_requests(Context& context, Channel& caller) {
     constexpr std::chrono::hours kIdleTimeout{1};
     std::optional<std::string> stopped_by;  // the offline change that has stopped the daemons
     int status = kFailed;
-    for (Message next; !caller.send(next);) {
+    for (Message next; caller.send(next);) {
         const auto request = caller.receive(kIdleTimeout);
         if (caller.ended()) {
             status = kDone;

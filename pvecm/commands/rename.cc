@@ -17,16 +17,14 @@ namespace pvecm {
 namespace renaming {
 namespace {
 
-using membership::Error;
-
-Error offer_reboot(Context& context, const Values& values) {
+Result<void> offer_reboot(Context& context, const Values& values) {
     context.out << "Reboot this node to finish the rename.\n" << std::flush;
     if (values.flag("yes") || context.caller.kind != dialog::Caller::Kind::kTerminal ||
         !dialog::agrees(context, {"Reboot it now?"})) {
-        return std::nullopt;
+        return {};
     }
     const auto done = run_to_end({"systemctl", "reboot"}, std::chrono::seconds{60});
-    return done ? Error{} : done.error();
+    return done ? Result<void>{} : std::unexpected{done.error()};
 }
 
 // A line for each directory with files that is of no node.
@@ -45,20 +43,22 @@ std::string commands_for_left_files(const Context& context, const Request& reque
     return text;
 }
 
-Error report_no_steps(Context& context, const Values& values, const Request& request) {
+Result<void> report_no_steps(Context& context, const Values& values, const Request& request) {
     if (request.from.empty() &&
         (!request.stored.staged.empty() || !request.boots_with_new_name())) {
         const std::string& staged = request.stored.staged;
         const std::string other = staged.empty() ? request.stored.at_boot : staged;
-        return "this node is named " + request.to + ", but " +
-               (staged.empty() ? "/etc/hostname has another name" : "a rename has not finished") +
-               ". Give the name to replace: pvecm rename " + request.to + " -from " +
-               (other.empty() || other == request.to ? "OLD" : totem::shell_word(other));
+        return std::unexpected{
+            "this node is named " + request.to + ", but " +
+            (staged.empty() ? "/etc/hostname has another name" : "a rename has not finished") +
+            ". Give the name to replace: pvecm rename " + request.to + " -from " +
+            (other.empty() || other == request.to ? "OLD" : totem::shell_word(other))};
     }
     // In a cluster, such a directory is more often that of a removed node.
     const std::string left = request.from.empty() ? commands_for_left_files(context, request) : "";
     if (!left.empty() && !request.file) {
-        return "this host is already named " + request.to + ", but nothing was moved." + left;
+        return std::unexpected{"this host is already named " + request.to +
+                               ", but nothing was moved." + left};
     }
     context.out << "This node is already named " << request.to << '.';
     if (request.host != request.to) {
@@ -68,30 +68,30 @@ Error report_no_steps(Context& context, const Values& values, const Request& req
     context.out << (request.from_is_given ? " Nothing is left under the name " + request.from + '.'
                                           : " If files remain under its old name, add -from OLD.")
                 << left << '\n';
-    return std::nullopt;
+    return {};
 }
 
 // The question comes before the cluster's lock, since the answer may take long.
-Error rename_node(Context& context, const Values& values) {
+Result<void> rename_node(Context& context, const Values& values) {
     const std::string* from = values.find("from");
     const auto request = Request::read(context, values.text("name"), from != nullptr ? *from : "");
     if (!request) {
-        return request.error();
+        return std::unexpected{request.error()};
     }
     if (!has_steps_left(context, *request)) {
         return report_no_steps(context, values, *request);
     }
-    if (Error error = check_rename(context, *request)) {
-        return error;
+    if (auto done = check_rename(context, *request); !done) {
+        return done;
     }
     const std::string preview = preview_text(context, *request);
     const std::string old_name = totem::printable_text(request->from);
     context.out << printable_lines(preview) << std::flush;
     const dialog::Question question{"Rename " + old_name + " to " + request->to + '?'};
-    Error error = values.flag("yes") ? std::nullopt : dialog::refusal(context, question);
-    error = error ? error : carry_out_rename(context, *request, preview);
-    if (error) {
-        return error;
+    auto done = values.flag("yes") ? Result<void>{} : dialog::confirm(context, question);
+    done = done ? carry_out_rename(context, *request, preview) : done;
+    if (!done) {
+        return done;
     }
     context.out << "Renamed " << old_name << " to " << request->to << ".\n"
                 << mentions_text("These lines still have the old name. Change them if you wish:",
@@ -102,7 +102,8 @@ Error rename_node(Context& context, const Values& values) {
 
 int run_rename(Context& context, const Values& values) {
     const auto lock = LocalLock::take(context.lock_path);
-    return membership::exit_status(context, lock ? rename_node(context, values) : lock.error());
+    return membership::exit_status(
+        context, lock ? rename_node(context, values) : std::unexpected{lock.error()});
 }
 
 }  // namespace

@@ -52,7 +52,7 @@ std::vector<std::string> targets_of(Context& context, const totem::config::NodeC
         const auto found = numeric ? std::vector{*numeric} : context.host.look_up(name);
         return name == membership::local_node_name(context) ||
                std::ranges::any_of(interfaces, [&](const auto& own) {
-                   return std::ranges::count(found, own.address) != 0;
+                   return std::ranges::contains(found, own.address);
                });
     };
     return is_local(node.name) || std::ranges::any_of(addresses, is_local)
@@ -100,11 +100,11 @@ class Collection {
     }
 
   private:
-    using Session = totem::Result<RemoteHost>;
+    using Session = Result<RemoteHost>;
 
     void ask(const std::string& name, Session host) {
-        if (const auto error = host ? host->send("report") : host.error()) {
-            note(name, "missing: " + *error);
+        if (const auto done = host ? host->send("report") : std::unexpected{host.error()}; !done) {
+            note(name, "missing: " + done.error());
         } else {
             asked_.emplace_back(name, std::move(*host));
         }
@@ -135,39 +135,41 @@ class Collection {
 };
 
 // Found before the slow part.
-membership::Error check_target(const Context& context, const fs::path& path) {
+Result<void> check_target(const Context& context, const fs::path& path) {
     std::error_code ignored;
     const fs::path directory = fs::absolute(path, ignored).parent_path();
     const std::string mount = membership::mount_of(context);
     if ((directory.lexically_normal() / "").string().starts_with(mount + '/')) {
-        return "'" + path.string() + "' is inside " + mount + ": name a file outside it";
+        return std::unexpected{"'" + path.string() + "' is inside " + mount +
+                               ": name a file outside it"};
     }
     if (path == "-" || !path.has_filename() || fs::exists(fs::symlink_status(path, ignored))) {
-        return "'" + path.string() + "' exists, or is no file name: name a new file";
+        return std::unexpected{"'" + path.string() +
+                               "' exists, or is no file name: name a new file"};
     }
     if (!fs::is_directory(directory, ignored)) {
-        return "'" + path.string() + "': its directory does not exist";
+        return std::unexpected{"'" + path.string() + "': its directory does not exist"};
     }
-    return std::nullopt;
+    return {};
 }
 
-membership::Error write_report(Context& context, const Values& values) {
+Result<void> write_report(Context& context, const Values& values) {
     if (values.rest().size() > 1) {
-        return "too many arguments: name one file, or none";
+        return std::unexpected{"too many arguments: name one file, or none"};
     }
     const std::string top = "quorate-report-" + std::to_string(std::time(nullptr));
     const std::string path = values.rest().empty() ? top + ".tar.gz" : values.rest().front();
-    if (auto error = check_target(context, path)) {
-        return error;
+    if (auto done = check_target(context, path); !done) {
+        return done;
     }
     Collection collection(context, top);
     collection.collect(values.flag("local") ? std::vector<Peer>{} : collection.find_peers());
-    if (auto error = write_archive(path, collection.take_files())) {
-        return error;
+    if (auto done = write_archive(path, collection.take_files()); !done) {
+        return done;
     }
     context.out << "Wrote " << totem::printable_text(path)
                 << ". It has host names, addresses and logs, but no keys.\n";
-    return std::nullopt;
+    return {};
 }
 
 int run_report(Context& context, const Values& values) {

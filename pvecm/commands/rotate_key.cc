@@ -11,8 +11,9 @@
 #include "pvecm/change/staged_change.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/local_state.h"
-#include "pvecm/new_file.h"
 #include "totem/config/knet.h"
+#include "totem/core/parse_number.h"
+#include "totem/host/durable_file.h"
 #include "totem/net/seal_key.h"
 #include "totem/process/wait_until.h"
 
@@ -42,8 +43,8 @@ Reply key_state(Context& context, const totem::config::ClusterConfig& config) {
         return std::unexpected<std::string>{
             "its ring daemon does not report a key. Upgrade and restart totemd there"};
     }
-    if (parse_decimal(running_value(context, "totem.config_version")).value_or(0) !=
-        config.totem.config_version) {
+    if (totem::parse_number<std::uint64_t>(running_value(context, "totem.config_version"))
+            .value_or(0) != config.totem.config_version) {
         return std::unexpected<std::string>{
             "totemd does not run with the installed corosync.conf; pvecm status there shows why"};
     }
@@ -52,74 +53,77 @@ Reply key_state(Context& context, const totem::config::ClusterConfig& config) {
     return installed && next && *installed == *next ? Message{{"unfinished", *next}} : Message{};
 }
 
-Reply reply_with(const Error& error) { return error ? Reply{std::unexpected{*error}} : Message{}; }
-
 // It leaves a second copy, so that installing the key is a rename, which a full disk allows.
-Error store_key(const std::string& path, const std::string& key) {
+Result<void> store_key(const std::string& path, const std::string& key) {
     if (key.size() < totem::net::kKeyFileBytesMin || key.size() > totem::net::kKeyFileBytesMax) {
-        return "the new key must have 128 to 4096 bytes";
+        return std::unexpected{"the new key must have 128 to 4096 bytes"};
     }
-    const Error error = membership::overwrite_file(path + ".next", S_IRUSR, key);
-    return error ? error : membership::overwrite_file(path + ".pvecm-new", S_IRUSR, key);
+    const auto done = totem::host::overwrite_file(path + ".next", S_IRUSR, key);
+    return done ? totem::host::overwrite_file(path + ".pvecm-new", S_IRUSR, key) : done;
 }
 
-Error key_step(NodeSessions& sessions, const std::string& step, const std::string& key = {}) {
+Result<void> key_step(NodeSessions& sessions, const std::string& step,
+                      const std::string& key = {}) {
     const auto done = sessions.call_all("key", {{"step", step}, {"key", key}});
-    return done ? Error{} : done.error();
+    return done ? Result<void>{} : std::unexpected{done.error()};
 }
 
 // Each step begins when every node has finished the one before.
-Error spread_key(Context& context, NodeSessions& sessions, const std::string& key, bool resumed) {
+Result<void> spread_key(Context& context, NodeSessions& sessions, const std::string& key,
+                        bool resumed) {
     context.out << "Sending the new key to all nodes\n" << std::flush;
-    Error error = key_step(sessions, "store", key);
-    if (error && !resumed) {
+    auto done = key_step(sessions, "store", key);
+    if (!done && !resumed) {
         static_cast<void>(key_step(sessions, "clean"));  // a key that is left does no harm
-        return *error + "\nThe key was not changed. Repeat the command when that node can store it";
+        return std::unexpected{
+            done.error() +
+            "\nThe key was not changed. Repeat the command when that node can store it"};
     }
     const std::vector<std::pair<std::string, std::string>> steps{
         {"install", "Installing it\n"}, {"reload", "Changing over\n"}, {"wait", ""}, {"clean", ""}};
     for (const auto& [step, line] : steps) {
-        if (!error) {
+        if (done) {
             context.out << line << std::flush;
-            error = key_step(sessions, step);
+            done = key_step(sessions, step);
         }
     }
-    return error ? *error + "\nRun pvecm rotate-key again to finish the change" : error;
+    return done ? done
+                : std::unexpected{done.error() +
+                                  "\nRun pvecm rotate-key again to finish the change"};
 }
 
 // The file stays as it is, but the key concerns every node as a step does.
-Error check_all_nodes_ready(Context& context, StagedChange& change) {
+Result<void> check_all_nodes_ready(Context& context, StagedChange& change) {
     auto draft = ConfigChange::begin(context);
-    if (!draft) {
-        return draft.error();
-    }
-    return change.plan(*draft, {.request = {.concerns_all = true}});
+    return draft ? change.plan(*draft, {.request = {.concerns_all = true}})
+                 : std::unexpected{draft.error()};
 }
 
 // The lock keeps other changes out, and nodes from joining with the old key.
-Error rotate_key(Context& context) {
+Result<void> rotate_key(Context& context) {
     StagedChange change{context, "rotate-key"};
     const auto cluster = ClusterNodes::read(context);
     if (!cluster) {
-        return cluster.error();
+        return std::unexpected{cluster.error()};
     }
     const auto& settings = cluster->config.totem;
     if (!settings.secauth) {
-        return "this cluster uses no key: its corosync.conf has secauth: off";
+        return std::unexpected{"this cluster uses no key: its corosync.conf has secauth: off"};
     }
     if (settings.keyfile.empty() && !settings.key.empty()) {
-        return "the key is totem.key in corosync.conf. Change it there, with pvecm config apply";
+        return std::unexpected{
+            "the key is totem.key in corosync.conf. Change it there, with pvecm config apply"};
     }
     // A node that restarted during an interrupted change stays out of the ring until that ends.
-    Error refusal = check_all_nodes_ready(context, change);
-    if (refusal && !read_text(key_file_of(context, cluster->config) + ".next")) {
-        return refusal;
+    auto ready = check_all_nodes_ready(context, change);
+    if (!ready && !read_text(key_file_of(context, cluster->config) + ".next")) {
+        return ready;
     }
     auto sessions = NodeSessions::open(context, *cluster);
     const auto states = sessions ? sessions->call_all("key", {{"step", "state"}})
                                  : std::unexpected{sessions.error()};
     if (!states) {
-        return states.error();
+        return std::unexpected{states.error()};
     }
     for (const Message& state : *states) {
         if (state.has("unfinished")) {
@@ -127,19 +131,19 @@ Error rotate_key(Context& context) {
             return spread_key(context, *sessions, state.text("unfinished"), true);
         }
     }
-    if (refusal) {
-        return refusal;
+    if (!ready) {
+        return ready;
     }
     std::string key(256, '\0');
     if (!context.host.draw_random(std::as_writable_bytes(std::span{key}))) {
-        return "cannot get random bytes from the kernel";
+        return std::unexpected{"cannot get random bytes from the kernel"};
     }
     return spread_key(context, *sessions, key, false);
 }
 
 int run_rotate_key(Context& context, const Values& /*values*/) {
-    if (const Error error = rotate_key(context)) {
-        return refuse_change(context, *error);
+    if (const auto done = rotate_key(context); !done) {
+        return refuse_change(context, done.error());
     }
     context.host.log("cluster key changed by " + context.host.operator_name());
     context.out << "All nodes use the new key and reject the old one.\n";
@@ -162,14 +166,14 @@ Reply answer_key_step(Context& context, const Message& request, Channel& /*calle
         return key_state(context, *config);
     }
     if (step == "store") {
-        return reply_with(store_key(file, request.text("key")));
+        return reply_of(store_key(file, request.text("key")));
     }
     if (step == "install") {
-        return reply_with(membership::rename_durably(file + ".pvecm-new", file));
+        return reply_of(totem::host::rename_durably(file + ".pvecm-new", file));
     }
     if (step == "reload") {
-        const auto error = done() ? std::nullopt : context.cluster.reload();
-        return error ? Reply{std::unexpected{error->text}} : Message{};
+        const auto reloaded = done() ? Result<void, ClusterError>{} : context.cluster.reload();
+        return reloaded ? Reply{} : std::unexpected{reloaded.error().text};
     }
     if (step == "wait") {
         return totem::process::wait_until(done, std::chrono::seconds{30})
@@ -180,8 +184,8 @@ Reply answer_key_step(Context& context, const Message& request, Channel& /*calle
     if (step != "clean") {
         return std::unexpected{"unknown step '" + step + '\''};
     }
-    remove_file(file + ".pvecm-new");
-    remove_file(file + ".next");
+    totem::host::remove_file(file + ".pvecm-new");
+    totem::host::remove_file(file + ".next");
     return Message{};
 }
 

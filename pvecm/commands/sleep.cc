@@ -18,7 +18,6 @@ namespace pvecm {
 
 namespace {
 
-using membership::Error;
 using reconfig::change::Layout;
 using reconfig::change::SleepRequest;
 using totem::NodeId;
@@ -31,26 +30,27 @@ std::string wake_done_path(const Context& context) { return context.lock_path + 
 constexpr std::string_view kWakingGroup = "quorate_waking";
 
 // Another node's `wake -boot` would take the new mark for one from before its boot, and remove it.
-Error await_end_of_boot(Context& context, const SleepState& state, NodeId node) {
+Result<void> await_end_of_boot(Context& context, const SleepState& state, NodeId node) {
     const std::string& name = state.names.at(node);
-    Error error;
+    Result<void> done;
     const auto ended = [&] {
         const auto waking = context.cluster.nodes_in_group(kWakingGroup);
-        error = waking ? Error{} : waking.error().text;
+        done = waking ? Result<void>{} : std::unexpected{waking.error().text};
         return !waking || !waking->contains(node);
     };
     if (node == state.seen.self || ended()) {
-        return error;
+        return done;
     }
     context.err << "waiting until " << name << " has woken up after its boot\n";
     return totem::process::wait_until(ended, std::chrono::seconds{30})
-               ? error
-               : name +
+               ? done
+               : std::unexpected{
+                     name +
                      " is still waking up, so nothing was changed. 'journalctl -u quorate-wake' "
-                     "there says why";
+                     "there says why"};
 }
 
-totem::Result<NodeId> listed_node(const SleepState& state, const std::string& word) {
+Result<NodeId> listed_node(const SleepState& state, const std::string& word) {
     const auto* node = membership::find_node(state.file.config(), word);
     for (const auto& [id, position] : state.positions) {
         if (node != nullptr ? node->pos == position
@@ -63,17 +63,17 @@ totem::Result<NodeId> listed_node(const SleepState& state, const std::string& wo
                            names_text(state.layout.ids(), state.names)};
 }
 
-totem::Result<NodeId> given_node(const SleepState& state, const Values& values) {
+Result<NodeId> given_node(const SleepState& state, const Values& values) {
     if (values.rest().size() > 1) {
         return std::unexpected<std::string>{"name one node at a time"};
     }
     return values.rest().empty() ? state.seen.self : listed_node(state, values.rest().front());
 }
 
-totem::Result<SleepRequest> request_to_sleep(const SleepState& state, const Values& values) {
+Result<SleepRequest> request_to_sleep(const SleepState& state, const Values& values) {
     const auto node = given_node(state, values);
     if (!node || values.find("keeper") == nullptr) {
-        return node ? totem::Result<SleepRequest>{SleepRequest{.sleeps = *node}}
+        return node ? Result<SleepRequest>{SleepRequest{.sleeps = *node}}
                     : std::unexpected{node.error()};
     }
     const auto keeper = listed_node(state, values.text("keeper"));
@@ -99,88 +99,91 @@ Layout show_plan(Context& context, const SleepState& state, SleepRequest& reques
 
 // Another node may run `sleep` at the same time, so a plan holds only under the cluster's lock.
 // A user is asked before that, since the answer may take long. With -yes, it is shown under it.
-Error carry_out(Context& context, const Values& values, SleepRequest request) {
+Result<void> carry_out(Context& context, const Values& values, SleepRequest request) {
     SleepChange change(context, [&request](const SleepState&) { return request; });
     const auto first = change.await_step();
     if (!first) {
-        return first.error();
+        return std::unexpected{first.error()};
     }
     const std::string name = first->state.names.at(request.sleeps);
     std::optional<Layout> agreed;
     if (first->write && !values.flag("yes")) {
         agreed = show_plan(context, first->state, request);
-        if (Error error = dialog::refusal(context, {"Put " + name + " to sleep?"})) {
-            return error;
+        if (auto done = dialog::confirm(context, {"Put " + name + " to sleep?"}); !done) {
+            return done;
         }
     }
     if (request.sleeps == first->state.seen.self && !std::ofstream(wake_done_path(context))) {
-        return "cannot write '" + wake_done_path(context) + '\'';
+        return std::unexpected{"cannot write '" + wake_done_path(context) + '\''};
     }
-    return change.run(context.out, [&](const SleepState& state) -> Error {
+    return change.run(context.out, [&](const SleepState& state) -> Result<void> {
         if (const auto valid = request_to_sleep(state, values); !valid) {
-            return valid.error();
+            return std::unexpected{valid.error()};
         }
         if (values.flag("yes")) {
             show_plan(context, state, request);
         } else if (agreed != sleep_target(state.layout, request, state.seen)) {
-            return "another command has changed the cluster meanwhile, so this one changed "
-                   "nothing. Repeat it to see the new votes";
+            return std::unexpected{
+                "another command has changed the cluster meanwhile, so this one changed "
+                "nothing. Repeat it to see the new votes"};
         }
         context.out << "Leave " << name << " on until this ends. If it is interrupted, repeat it.\n"
                     << std::flush;
-        return std::nullopt;
+        return {};
     });
 }
 
-Error put_to_sleep(Context& context, const Values& values) {
+Result<void> put_to_sleep(Context& context, const Values& values) {
     const auto state = SleepState::read(context);
     const auto request = state ? request_to_sleep(*state, values) : std::unexpected{state.error()};
-    if (Error error = request ? sleep_refusal(context, *state) : request.error()) {
-        return error;
-    }
-    if (Error error = await_end_of_boot(context, *state, request->sleeps)) {
-        return error;
-    }
-    if (Error error = carry_out(context, values, *request)) {
-        return error;
+    auto done = request ? check_can_sleep(context, *state) : std::unexpected{request.error()};
+    done = done ? await_end_of_boot(context, *state, request->sleeps) : done;
+    done = done ? carry_out(context, values, *request) : done;
+    if (!done) {
+        return done;
     }
     if (const auto now = SleepState::read(context)) {
         context.out << paragraphs_text(name_lookup_notes(context, *now));
     }
     context.out << state->names.at(request->sleeps)
                 << " is asleep, and may be switched off. It wakes when it boots or resumes.\n";
-    return std::nullopt;
+    return {};
 }
 
-Error wake_up(Context& context, const Values& values) {
+Result<void> wake_up(Context& context, const Values& values) {
     const auto state = SleepState::read(context);
     const auto node = state ? given_node(*state, values) : std::unexpected{state.error()};
-    if (Error error = node ? SleepChange(context, SleepRequest{.wakes = *node}).run(context.out)
-                           : node.error()) {
-        return error;
+    if (auto done = node ? SleepChange(context, SleepRequest{.wakes = *node}).run(context.out)
+                         : std::unexpected{node.error()};
+        !done) {
+        return done;
     }
     context.out << state->names.at(*node) << " is awake.\n";
-    return std::nullopt;
+    return {};
 }
 
 // Also on a node that is not marked, since a crash may have interrupted a change of the votes.
-Error wake_after_boot(Context& context) {
+Result<void> wake_after_boot(Context& context) {
     const auto view = context.cluster.look();
-    if (const auto error = view ? context.cluster.stay_in_group(kWakingGroup) : view.error()) {
-        return error->text;
+    if (const auto done =
+            view ? context.cluster.stay_in_group(kWakingGroup) : std::unexpected{view.error()};
+        !done) {
+        return std::unexpected{done.error().text};
     }
     if (!view->quorate) {
-        return "this node has no quorum. '" + context.tool + " explain' says which node to start";
+        return std::unexpected{"this node has no quorum. '" + context.tool +
+                               " explain' says which node to start"};
     }
     const bool in_use = std::ranges::any_of(
         view->listed, [](const ListedNode& node) { return node.asleep || node.own_votes; });
     const auto state = SleepState::read(context);
     if (!state) {
-        return in_use ? Error{state.error()}
-                      : std::nullopt;  // as under Pacemaker, without /etc/pve
+        // As under Pacemaker, a cluster without sleep may lack /etc/pve.
+        return in_use ? std::unexpected{state.error()} : Result<void>{};
     }
     if (!state->layout.uses_sleep()) {
-        return state->seen.writable ? Error{} : "the files have not caught up";
+        return state->seen.writable ? Result<void>{}
+                                    : std::unexpected{"the files have not caught up"};
     }
     const auto request = [path = wake_done_path(context)](const SleepState& now) {
         if (now.seen.writable && !now.layout.nodes.at(now.seen.self).asleep) {
@@ -202,16 +205,17 @@ int run_wake(Context& context, const Values& values) {
         return membership::exit_status(context, wake_up(context, values));
     }
     if (!values.rest().empty()) {
-        return membership::exit_status(context, "-boot wakes this node, and takes no other");
+        return membership::exit_status(
+            context, std::unexpected{"-boot wakes this node, and takes no other"});
     }
-    for (Error shown; context.config.exists();
+    for (Result<void> shown; context.config.exists();
          std::this_thread::sleep_for(std::chrono::seconds{1})) {
-        const Error error = wake_after_boot(context);
-        if (!error) {
+        const auto done = wake_after_boot(context);
+        if (done) {
             break;
         }
-        if (std::exchange(shown, error) != error) {
-            context.err << "waiting: " << error->substr(0, error->find('\n')) << '\n';
+        if (std::exchange(shown, done) != done) {
+            context.err << "waiting: " << done.error().substr(0, done.error().find('\n')) << '\n';
         }
     }
     return kDone;

@@ -15,21 +15,23 @@ int run_updatecerts(Context& context, const Values& values) {
     }
     const FilesStatus files = Cfsd(context).status();
     if (files.reason == kCfsdUnused || files.reason == kCfsdNotRunning) {
-        return membership::exit_status(context, "pve configuration filesystem not mounted");
+        return membership::exit_status(context,
+                                       std::unexpected{"pve configuration filesystem not mounted"});
     }
     if (!Cfsd(context).takes_writes(files)) {
         return values.flag("silent")
                    ? kDone
-                   : membership::exit_status(context, "no quorum - unable to update files");
+                   : membership::exit_status(context,
+                                             std::unexpected{"no quorum - unable to update files"});
     }
-    auto error = membership::check_host_name(context);
-    if (!error && context.config.exists()) {
+    auto done = membership::check_host_name(context);
+    if (done && context.config.exists()) {
         const auto view = context.cluster.look();
-        error = view ? membership::check_not_renamed(context, *view) : std::nullopt;
+        done = view ? membership::check_not_renamed(context, *view) : Result<void>{};
     }
     const std::string name = membership::local_node_name(context);
     return membership::exit_status(context,
-                                   error ? error : membership::make_node_directory(context, name));
+                                   done ? membership::make_node_directory(context, name) : done);
 }
 
 }  // namespace

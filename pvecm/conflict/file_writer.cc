@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fnmatch.h>
 #include <functional>
+#include <ranges>
 #include <sys/stat.h>
 #include <system_error>
 #include <unistd.h>
@@ -15,11 +16,14 @@
 #include "cfs/core/tree/access.h"
 #include "cfs/core/tree/long_paths.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
+#include "totem/host/durable_file.h"
 
 namespace pvecm {
 
 namespace {
 
+using totem::host::with_errno;
 using totem::net::FileDescriptor;
 
 constexpr int kDirectoryFlags = O_PATH | O_DIRECTORY | O_CLOEXEC;
@@ -50,7 +54,6 @@ bool is_of_proxmox(const std::string& directory) {
 
 std::string parent_of(const std::string& path) { return path.substr(0, path.rfind('/')); }
 std::string last_name(const std::string& path) { return path.substr(path.rfind('/') + 1); }
-int error_of(int result) { return result == 0 ? 0 : errno; }
 
 // The name follows from what is written. So a repeat finishes the temporary file of a killed run,
 // and nothing has to be deleted on the guess that it is one.
@@ -76,10 +79,8 @@ FileWriter::Directory FileWriter::make_parent(const std::string& path) {
     if (auto found = open_parent(path); found || found.error() != ENOENT || parent.empty()) {
         return found;
     }
-    if (const int error = make_directory(parent, {.unknown = true})) {
-        return std::unexpected{error};
-    }
-    return open_parent(path);
+    const auto made = make_directory(parent, {.unknown = true});
+    return made ? open_parent(path) : std::unexpected{made.error()};
 }
 
 std::optional<mode_t> FileWriter::mode_of(const std::string& path) const {
@@ -102,26 +103,27 @@ bool FileWriter::leaves_closed_directory(const std::string& from, const std::str
     return !to.starts_with(above + '/') && (is_closed(above) || leaves_closed_directory(above, to));
 }
 
-int FileWriter::make_directory(const std::string& path, Mode mode) {
+totem::Result<void, int> FileWriter::make_directory(const std::string& path, Mode mode) {
     const Directory parent = make_parent(path);
     if (!parent) {
-        return parent.error();
+        return std::unexpected{parent.error()};
     }
     const bool closes = mode.unknown && !copies_ && !is_of_proxmox(path);
     mode.owner_only = mode.owner_only || closes;
     const std::string name = last_name(path);
     const mode_t bits = mode.owner_only ? 0700 : 0755;
-    const int error = error_of(::mkdirat(parent->get(), name.c_str(), bits));
-    if (error != 0 && (error != EEXIST || !is_directory(path))) {
-        return error;
+    const auto made = with_errno(::mkdirat(parent->get(), name.c_str(), bits) == 0);
+    if (!made && (made.error() != EEXIST || !is_directory(path))) {
+        return made;
     }
     if (closes) {
         closed_.insert(path);
     }
-    return mode.owner_only ? error_of(::fchmodat(parent->get(), name.c_str(), bits, 0)) : 0;
+    return with_errno(!mode.owner_only || ::fchmodat(parent->get(), name.c_str(), bits, 0) == 0);
 }
 
-int FileWriter::write(const std::string& path, std::string_view content, Mode mode) {
+totem::Result<void, int> FileWriter::write(const std::string& path, std::string_view content,
+                                           Mode mode) {
     mode.owner_only = mode.owner_only || (mode.replaces && is_closed(path));
     const std::string draft = draft_name(path, content);
     // The draft lies beside `near`. That is further up if its path would be too long for the tree.
@@ -132,7 +134,7 @@ int FileWriter::write(const std::string& path, std::string_view content, Mode mo
     const Directory parent = make_parent(path);
     const Directory place = parent ? open_parent(near) : std::unexpected{parent.error()};
     if (!place) {
-        return place.error();
+        return std::unexpected{place.error()};
     }
     // Not truncated: another node may be about to rename the same draft.
     const FileDescriptor file(
@@ -145,57 +147,54 @@ int FileWriter::write(const std::string& path, std::string_view content, Mode mo
         totem::net::write_all(file.get(), content) &&
         ::renameat2(place->get(), draft.c_str(), parent->get(), last_name(path).c_str(),
                     mode.replaces ? 0 : RENAME_NOREPLACE) == 0) {
-        return near == path || set_mode(mode.owner_only) ? 0 : errno;
+        return with_errno(near == path || set_mode(mode.owner_only));
     }
     const int error = errno;
     ::unlinkat(place->get(), draft.c_str(), 0);
-    return error;
+    return std::unexpected{error};
 }
 
-int FileWriter::move(const std::string& from, const std::string& to) {
+totem::Result<void, int> FileWriter::move(const std::string& from, const std::string& to) {
     const Directory source = open_parent(from);
     const Directory target = source ? make_parent(to) : std::unexpected{source.error()};
     if (!target) {
-        return target.error();
+        return std::unexpected{target.error()};
     }
     if (leaves_closed_directory(from, to) &&
         ::fchmodat(source->get(), last_name(from).c_str(), 0600, 0) != 0) {
-        return errno;
+        return std::unexpected{errno};
     }
-    return error_of(::renameat2(source->get(), last_name(from).c_str(), target->get(),
-                                last_name(to).c_str(), RENAME_NOREPLACE));
+    return with_errno(::renameat2(source->get(), last_name(from).c_str(), target->get(),
+                                  last_name(to).c_str(), RENAME_NOREPLACE) == 0);
 }
 
-int FileWriter::remove(const std::string& path) const {
+totem::Result<void, int> FileWriter::remove(const std::string& path) const {
     const Directory parent = open_parent(path);
     if (!parent) {
-        return parent.error();
+        return std::unexpected{parent.error()};
     }
     const std::string name = last_name(path);
-    const int error = error_of(::unlinkat(parent->get(), name.c_str(), 0));
-    return error == EISDIR ? error_of(::unlinkat(parent->get(), name.c_str(), AT_REMOVEDIR))
-                           : error;
+    return with_errno(
+        ::unlinkat(parent->get(), name.c_str(), 0) == 0 ||
+        (errno == EISDIR && ::unlinkat(parent->get(), name.c_str(), AT_REMOVEDIR) == 0));
 }
 
 std::string FileWriter::closed_text() const {
-    std::string names;
-    for (const std::string& directory : closed_) {
-        names += ' ' + totem::shell_word(root_ + directory);
-    }
+    const std::string names = totem::joined(
+        closed_, " ", [this](const std::string& path) { return totem::shell_word(root_ + path); });
     return names.empty() ? ""
                          : "Directories whose mode is unknown came back closed to all but root. "
-                           "To let www-data read them: chmod 755" +
+                           "To let www-data read them: chmod 755 " +
                                names + '\n';
 }
 
 std::string FileWriter::still_closed_text(const std::vector<std::string>& paths) const {
-    std::string names;
-    for (const std::string& path : paths) {
-        names += is_closed(path) ? ' ' + totem::shell_word(root_ + path) : "";
-    }
+    const std::string names = totem::joined(
+        paths | std::views::filter([this](const std::string& path) { return is_closed(path); }),
+        " ", [this](const std::string& path) { return totem::shell_word(root_ + path); });
     return names.empty() ? ""
                          : "What chmod has closed since stays closed to all but root. To let "
-                           "www-data read it: chmod g+r" +
+                           "www-data read it: chmod g+r " +
                                names + '\n';
 }
 

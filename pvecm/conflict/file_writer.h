@@ -17,7 +17,7 @@
 
 namespace pvecm {
 
-// Paths are from the root, as in "/storage.cfg". A change returns 0 or an errno.
+// Paths are from the root, as in "/storage.cfg". The error of a change is an errno.
 class FileWriter {
   public:
     enum class Target : bool { kMount, kCopy };
@@ -36,12 +36,13 @@ class FileWriter {
 
     // These three make the missing directories above their target. In the mount, those that are
     // not Proxmox's are closed to the group, since they may have been closed before.
-    [[nodiscard]] int write(const std::string& path, std::string_view content, Mode mode);
-    [[nodiscard]] int make_directory(const std::string& path, Mode mode);
+    [[nodiscard]] totem::Result<void, int> write(const std::string& path, std::string_view content,
+                                                 Mode mode);
+    [[nodiscard]] totem::Result<void, int> make_directory(const std::string& path, Mode mode);
     // A file that leaves a closed directory is closed itself.
-    [[nodiscard]] int move(const std::string& from, const std::string& to);
+    [[nodiscard]] totem::Result<void, int> move(const std::string& from, const std::string& to);
     // A file, or an empty directory.
-    [[nodiscard]] int remove(const std::string& path) const;
+    [[nodiscard]] totem::Result<void, int> remove(const std::string& path) const;
 
     // A line about the directories that were closed so; empty if there are none.
     [[nodiscard]] std::string closed_text() const;

@@ -7,6 +7,7 @@
 #include "cfs/core/tree/name.h"
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/dialog/progress.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -14,25 +15,25 @@ namespace {
 
 constexpr std::string_view kNeverRestored = "/corosync.conf";
 
-// Empty, or why not. A file that was missing is not replaced if it has appeared meanwhile.
-std::string write_saved(FileWriter& writer, const std::string& path, const SavedFile& saved,
-                        const RestoreOptions& options) {
+// A file that was missing is not replaced if it has appeared meanwhile.
+Result<void> write_saved(FileWriter& writer, const std::string& path, const SavedFile& saved,
+                         const RestoreOptions& options) {
     const bool directory = saved.file.type == cfs::control::kDirectory;
     const auto content =
         directory ? Cfsd::Result<std::string>{std::string{}} : options.read(saved.file);
     if (!content) {
-        return content.error().text;
+        return std::unexpected{content.error().text};
     }
     const FileWriter::Mode mode{saved.owner_only, saved.current == SavedFile::kDiffers,
                                 saved.mode_unknown};
     // A rename replaces no file by a directory, or the reverse.
     const bool in_the_way =
         !writer.copies() && mode.replaces && writer.is_directory(path) != directory;
-    int error = in_the_way ? writer.remove(path) : 0;
-    if (error == 0) {
-        error = directory ? writer.make_directory(path, mode) : writer.write(path, *content, mode);
+    auto done = in_the_way ? writer.remove(path) : Result<void, int>{};
+    if (done) {
+        done = directory ? writer.make_directory(path, mode) : writer.write(path, *content, mode);
     }
-    return error == 0 ? "" : write_error_text(error);
+    return done ? Result<void>{} : std::unexpected{write_error_text(done.error())};
 }
 
 // Names come from another node. None may lead out of the directory.
@@ -77,13 +78,12 @@ RestoreResult restore_file(FileWriter& writer, const SavedFile& saved,
                                    : "the current file differs; -force replaces it"};
     }
     if (removal) {
-        const int error = writer.remove(path);
-        return error == 0 ? RestoreResult{"removed"}
-                          : RestoreResult{"failed", write_error_text(error)};
+        const auto removed = writer.remove(path);
+        return removed ? RestoreResult{"removed"}
+                       : RestoreResult{"failed", write_error_text(removed.error())};
     }
-    const std::string problem = write_saved(writer, path, saved, options);
-    if (!problem.empty()) {
-        return {"failed", problem};
+    if (const auto written = write_saved(writer, path, saved, options); !written) {
+        return {"failed", written.error()};
     }
     return {replaces ? "replaced" : "restored"};
 }
@@ -117,19 +117,23 @@ std::string replacement_question(const std::vector<SavedFile>& files) {
         return "Replace these current files?";
     }
     const auto created = guests_among(files, SavedFile::kMissing);
-    std::string deleted;
-    std::string moved;  // or deleted, if the other side gave the free id to a new guest
+    std::vector<std::string> deleted;
+    std::vector<std::string>
+        moved;  // or deleted, if the other side gave the free id to a new guest
     for (const auto& [id, node] : guests_among(files, SavedFile::kPresent)) {
         const auto target = created.find(id);
-        std::string& list = target == created.end() ? deleted : moved;
-        list += (list.empty() ? "" : ", ") + std::to_string(id);
-        list += target == created.end() ? " on " + node : " from " + node + " to " + target->second;
+        if (target == created.end()) {
+            deleted.push_back(totem::text("{} on {}", id, node));
+        } else {
+            moved.push_back(totem::text("{} from {} to {}", id, node, target->second));
+        }
     }
     return "Files and directories that would be deleted: " + std::to_string(deletions) + '\n' +
-           (deleted.empty() ? "" : "Guests that would be deleted: " + deleted + '\n') +
+           (deleted.empty() ? ""
+                            : "Guests that would be deleted: " + totem::joined(deleted) + '\n') +
            (moved.empty() ? ""
                           : "Guests that would move, or be replaced by another with their id: " +
-                                moved + '\n') +
+                                totem::joined(moved) + '\n') +
            "Replace or delete these current files?";
 }
 

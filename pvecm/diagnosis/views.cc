@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <iterator>
 #include <map>
 #include <nlohmann/json.hpp>
 
+#include "totem/core/text.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/files_text.h"
@@ -48,7 +48,7 @@ Tone path_tone(const Snapshot& snapshot, const StampedPath& path) {
         return Tone::kTrouble;
     }
     const auto cites = [&path](const health::Finding& finding) {
-        return std::ranges::count(finding.evidence, health::Event(path)) != 0;
+        return std::ranges::contains(finding.evidence, health::Event(path));
     };
     return lasting(snapshot, cites).empty() ? Tone::kPlain : Tone::kWarning;
 }
@@ -61,10 +61,7 @@ Tone files_tone(const totemctl::health::FilesStatus& files) {
 std::string path_cell(const health::Path& path, bool figures) {
     std::string text = path.state.text;
     if (figures && path.latency_us) {
-        std::array<char, 32> latency{};
-        std::snprintf(latency.data(), latency.size(), " %.2f ms",
-                      static_cast<double>(*path.latency_us) / 1000);
-        text += latency.data();
+        text += totem::text(" {:.2f} ms", static_cast<double>(*path.latency_us) / 1000);
     }
     if (figures && path.state != health::PathState::kDown &&
         std::max(path.loss_in, path.loss_out) > 0) {
@@ -209,11 +206,10 @@ using NodesByState = std::map<std::string, health::Nodes>;
 
 std::string link_state(const Sentences& say, NodesByState states) {
     states.erase("up");
-    std::string text;
-    for (const auto& [state, nodes] : states) {
-        text += (text.empty() ? "" : ", ") + state + " to " + say.names(nodes);
-    }
-    return text.empty() ? "up" : text;
+    const auto state_text = [&say](const auto& each) {
+        return each.first + " to " + say.names(each.second);
+    };
+    return states.empty() ? "up" : totem::joined(states, ", ", state_text);
 }
 
 // Such as "link 0 up; link 1 down to pve3". A node that is off says nothing about the links.
@@ -227,11 +223,10 @@ ScreenLine links_summary(const Snapshot& snapshot) {
             worst = std::max(worst, tone);
         }
     }
-    std::string text;
-    for (const auto& [link, states] : links) {
-        text += (text.empty() ? "link " : "; link ") + std::to_string(link) + ' ' +
-                link_state(Sentences(snapshot), states);
-    }
+    std::string text = totem::joined(links, "; ", [&snapshot](const auto& link) {
+        return "link " + std::to_string(link.first) + ' ' +
+               link_state(Sentences(snapshot), link.second);
+    });
     if (text.empty()) {
         text = snapshot.facts.members().size() == 1 ? "no other member" : "not measured";
     }
@@ -245,14 +240,14 @@ bool concerns_links(const health::Finding& finding) {
         Cause::kOneWay,        Cause::kLoss,           Cause::kMtu,         Cause::kLatency,
         Cause::kNoMulticast,   Cause::kNetworkMissing, Cause::kLastNetwork, Cause::kUnsteadyNetwork,
         Cause::kSlowRoundTrip, Cause::kFlapping,       Cause::kSilent,      Cause::kIsolated};
-    return std::ranges::count(kCauses, finding.cause) != 0;
+    return std::ranges::contains(kCauses, finding.cause);
 }
 
 bool concerns_device(const health::Finding& finding) {
     using health::Cause;
     constexpr std::array kCauses{Cause::kDeviceDown, Cause::kDeviceNoVote, Cause::kDevicePaused,
                                  Cause::kDeviceCertificates};
-    return std::ranges::count(kCauses, finding.cause) != 0;
+    return std::ranges::contains(kCauses, finding.cause);
 }
 
 std::string device_cell(health::Device device) {

@@ -183,13 +183,13 @@ bool agrees(Context& context, const Question& question) {
     return ask(context, question) == Answer::kYes;
 }
 
-std::optional<std::string> refusal(Context& context, const Question& question) {
+Result<void> confirm(Context& context, const Question& question) {
     const Answer answer = ask(context, question);
     if (answer == Answer::kYes) {
-        return std::nullopt;
+        return {};
     }
-    return answer == Answer::kNo ? "nothing was changed"
-                                 : "nothing was changed: give -yes to agree";
+    return std::unexpected{answer == Answer::kNo ? "nothing was changed"
+                                                 : "nothing was changed: give -yes to agree"};
 }
 
 std::optional<std::string> take_login_answers(const Caller& caller, std::chrono::seconds silence) {

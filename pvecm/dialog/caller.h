@@ -10,6 +10,8 @@
 #include <optional>
 #include <string>
 
+#include "totem/core/result.h"
+
 namespace pvecm {
 struct Context;
 }
@@ -60,8 +62,8 @@ enum class Answer : std::uint8_t { kYes, kNo, kNone };
 
 [[nodiscard]] Answer ask(Context& context, const Question& question);
 [[nodiscard]] bool agrees(Context& context, const Question& question);
-// None if the caller agrees. Otherwise the error, which names -yes unless the answer was no.
-[[nodiscard]] std::optional<std::string> refusal(Context& context, const Question& question);
+// Succeeds if the caller agrees. The error names -yes unless the answer was no.
+[[nodiscard]] totem::Result<void> confirm(Context& context, const Question& question);
 
 // If a script pipes in a password and then "yes", for Proxmox's `add`: takes those two lines.
 [[nodiscard]] std::optional<std::string> take_login_answers(const Caller& caller,

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "totem/core/text.h"
+
 namespace pvecm::guests {
 
 namespace {
@@ -41,7 +43,8 @@ void add_option(const std::string& word, Section& job) {
     if (word.starts_with("--")) {
         job.properties.push_back({word.substr(2), ""});
     } else {
-        job.properties.back().value = joined({job.properties.back().value, word}, ",");
+        std::string& value = job.properties.back().value;
+        value += value.empty() ? word : ',' + word;
     }
 }
 
@@ -128,9 +131,9 @@ Lines only_in(const Ties& first, Ties second, const Lines& all, const std::strin
             return here.contains(id) && !there.contains(id);
         });
         if (ids.size() == 1) {
-            lines.push_back(joined({"guest", ids[0], verb + 's', what}, " "));
+            lines.push_back(totem::text("guest {} {}s {}", ids[0], verb, what));
         } else if (!ids.empty()) {
-            lines.push_back(joined({"guests", joined(ids), verb, what}, " "));
+            lines.push_back(totem::text("guests {} {} {}", joined(ids), verb, what));
         }
     }
     return lines;

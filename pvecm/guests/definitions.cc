@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
+#include <ranges>
 
 namespace pvecm::guests {
 
@@ -34,7 +35,7 @@ std::set<Lines> meaning_of(const Section& section, const std::string& node) {
     for (const Property& property : section.properties) {
         Lines parts = split(property.value, ", ");
         if (is_one_of(property.key, "description alias nodes") ||
-            (property.key == "map" && std::ranges::count(parts, "node=" + node) == 0)) {
+            (property.key == "map" && !std::ranges::contains(parts, "node=" + node))) {
             continue;
         }
         std::ranges::sort(parts);
@@ -112,7 +113,8 @@ Section applied_object(const nlohmann::json& running, const char* kind, const st
             const bool plain = part.key().empty() && part.value().is_primitive();
             words.push_back(plain ? joined(split(part.value().dump(), "\"")) : part.key());
         }
-        section.properties.push_back({property.key(), joined(words, ",")});
+        section.properties.push_back(
+            {property.key(), joined(words | std::views::drop_while(&std::string::empty), ",")});
     }
     return section;
 }

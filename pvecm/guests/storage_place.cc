@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "pvecm/guests/storage_types.h"
+#include "totem/core/text.h"
 
 namespace pvecm::guests {
 
@@ -39,7 +41,7 @@ std::string one_spelling(const std::string& key, const std::string& value) {
         }
     }
     std::ranges::sort(words);
-    return joined(words, " ");
+    return joined(words | std::views::drop_while(&std::string::empty), " ");
 }
 
 Settings settings_that_matter(const Section& storage) {
@@ -125,7 +127,7 @@ std::set<std::string> servers_of(const Section& storage, const Files& files, con
 bool is_served_here(const std::set<std::string>& servers, const Sides& sides) {
     return std::ranges::any_of(servers, [&sides](const std::string& server) {
         return server == lowered(sides.node) || server.starts_with("127.") ||
-               std::ranges::count(sides.addresses, server) != 0;
+               std::ranges::contains(sides.addresses, server);
     });
 }
 
@@ -168,7 +170,7 @@ bool may_be_one_place(const Section& one, const Section& other, bool one_machine
 std::string settings_text(const Section& storage) {
     Lines parts{storage.type};
     for (const auto& [key, value] : settings_that_matter(storage)) {
-        parts.push_back(joined({key, value}, " "));
+        parts.push_back(totem::text("{} {}", key, value));
     }
     return joined(parts);
 }

@@ -7,6 +7,7 @@
 #include "pvecm/guests/storage_place.h"
 #include "pvecm/guests/storage_types.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace pvecm::guests {
 
@@ -104,7 +105,7 @@ class StorageMerge {
         for (const auto& [content, users] : users_[name]) {
             ids.insert(users.begin(), users.end());
         }
-        const std::string guests = joined({ids.begin(), ids.end()});
+        const std::string guests = joined(ids);
         return " on this node: in storage.cfg, in its mount point and its files in priv if it has "
                "any" +
                (ids.empty()
@@ -247,8 +248,9 @@ class StorageMerge {
     void add(const std::string& name, const Section& own) {
         std::string text = own.type + ": " + name + '\n';
         for (const auto& [key, value, end] : own.properties) {
-            text +=
-                key == "nodes" ? "" : '\t' + joined({key, value}, value.empty() ? "" : " ") + '\n';
+            text += key == "nodes"
+                        ? ""
+                        : totem::text("\t{}{}{}\n", key, value.empty() ? "" : " ", value);
         }
         added_.push_back(text + "\tnodes " + sides_.node + '\n');
         std::set<std::string> needed = files_named_by(own);

@@ -4,7 +4,6 @@
 
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/classification.hpp>
-#include <boost/algorithm/string/join.hpp>
 #include <boost/algorithm/string/split.hpp>
 #include <boost/algorithm/string/trim.hpp>
 
@@ -34,15 +33,10 @@ Lines split(std::string_view text, std::string_view separators) {
     return parts;
 }
 
-std::string joined(const Lines& parts, std::string_view separator) {
-    const auto first = std::ranges::find_if_not(parts, &std::string::empty);
-    return boost::join(boost::make_iterator_range(first, parts.end()), separator);
-}
-
 std::string lowered(std::string_view text) { return boost::to_lower_copy(std::string(text)); }
 
 bool is_one_of(std::string_view word, std::string_view words) {
-    return std::ranges::count(split(words, " \t,;"), word) != 0;
+    return std::ranges::contains(split(words, " \t,;"), word);
 }
 
 bool is_on(std::string_view value) { return !is_one_of(lowered(value), "0 no off false"); }

@@ -9,8 +9,11 @@
 #include <vector>
 
 #include "totem/core/result.h"
+#include "totem/core/text.h"
 
 namespace pvecm::guests {
+
+using totem::joined;
 
 // The content of each file, by its path below /etc/pve, such as "firewall/100.fw".
 using Files = std::map<std::string, std::string, std::less<>>;
@@ -25,8 +28,6 @@ inline constexpr std::string_view kBlanks = " \t\r";
 [[nodiscard]] std::vector<std::string_view> lines_of(std::string_view text);
 // The parts between any of the separators, without empty ones.
 [[nodiscard]] Lines split(std::string_view text, std::string_view separators);
-// Without the empty parts at the front.
-[[nodiscard]] std::string joined(const Lines& parts, std::string_view separator = ", ");
 [[nodiscard]] std::string lowered(std::string_view text);
 [[nodiscard]] bool is_one_of(std::string_view word, std::string_view words);
 // Whether the value of a switch means on.

@@ -131,8 +131,8 @@ class DiffSince {
         if (const int status = files->empty() ? run_->check_known(path) : kDone; status != kDone) {
             return status;
         }
-        if (const auto error = compare_all(*files)) {
-            return run_->fail(error->text);
+        if (const auto done = compare_all(*files); !done) {
+            return run_->fail(done.error().text);
         }
         Json json{{"since", run_->filter.since},
                   {"history_begins", begins_ ? Json(*begins_) : Json()},
@@ -150,8 +150,6 @@ class DiffSince {
     }
 
   private:
-    using Error = cfs::control::Error;
-
     Cfsd::Result<std::map<std::string, Changes>> collect(const std::string& path) {
         auto own = list_changes(run_->history, path, run_->filter);
         if (!own) {
@@ -179,7 +177,7 @@ class DiffSince {
         return std::move(own->files);
     }
 
-    std::optional<Error> compare_all(const std::map<std::string, Changes>& files) {
+    Cfsd::Result<void> compare_all(const std::map<std::string, Changes>& files) {
         if (files.size() >= kFilesWorthSnapshot) {
             // Without it, the history gives the same answers.
             if (auto state = fetch_tree(run_->cfsd)) {
@@ -187,15 +185,15 @@ class DiffSince {
             }
         }
         for (const auto& [file, changes] : files) {
-            auto error = run_->context.out ? compare(file, changes) : std::nullopt;
-            if (!error && (batch_.size() >= kBatchFiles || batch_bytes_ >= kBatchBytes)) {
-                error = print_batch();
+            auto done = run_->context.out ? compare(file, changes) : Cfsd::Result<void>{};
+            if (done && (batch_.size() >= kBatchFiles || batch_bytes_ >= kBatchBytes)) {
+                done = print_batch();
             }
-            if (error) {
-                return error;
+            if (!done) {
+                return done;
             }
         }
-        return batch_.empty() ? std::nullopt : print_batch();
+        return batch_.empty() ? Cfsd::Result<void>{} : print_batch();
     }
 
     // The content of `version`, if the snapshot shows that the file still has it.
@@ -216,12 +214,12 @@ class DiffSince {
         return content;
     }
 
-    std::optional<Error> compare(const std::string& path, const Changes& changes) {
+    Cfsd::Result<void> compare(const std::string& path, const Changes& changes) {
         if (!changes.begins_exactly()) {
             omit(kGap, path);
         }
         if (changes.begins_in_gap()) {
-            return std::nullopt;
+            return {};
         }
         // The newest version may have an earlier time. It fails if a directory has the name now.
         std::optional<FileContent> current = still_current(*changes.newest);
@@ -231,7 +229,7 @@ class DiffSince {
         const bool existed = changes.oldest->action != cfs::control::action::kCreated &&
                              changes.oldest->action != cfs::control::action::kMovedHere;
         if (!existed && !now.exists) {
-            return std::nullopt;
+            return {};
         }
         if (cfs::is_private(path)) {
             omit(kPriv, path);
@@ -241,13 +239,13 @@ class DiffSince {
             return show(*changes.oldest,
                         current ? Cfsd::Result<FileContent>(*current) : run_->history.read(now));
         }
-        return std::nullopt;
+        return {};
     }
 
-    std::optional<Error> show(const FileVersion& oldest, const Cfsd::Result<FileContent>& to) {
+    Cfsd::Result<void> show(const FileVersion& oldest, const Cfsd::Result<FileContent>& to) {
         const auto change = to ? run_->history.own_change_of(oldest) : std::unexpected{to.error()};
         if (!change) {
-            return change.error();
+            return std::unexpected{change.error()};
         }
         const FileContent& from = change->before;
         const FileVersion& now = to->version;
@@ -261,13 +259,13 @@ class DiffSince {
         } else if (from.version.exists != now.exists) {
             omit(kEmpty, now.path);
         }
-        return std::nullopt;
+        return {};
     }
 
-    std::optional<Error> print_batch() {
+    Cfsd::Result<void> print_batch() {
         const auto diffs = unified_diffs(run_->context, batch_);
         if (!diffs) {
-            return diffs.error();
+            return std::unexpected{diffs.error()};
         }
         for (const auto& [pair, text] : std::views::zip(batch_, *diffs)) {
             const FileVersion& from = pair.from.version;
@@ -282,7 +280,7 @@ class DiffSince {
         differs_ = true;
         batch_.clear();
         batch_bytes_ = 0;
-        return std::nullopt;
+        return {};
     }
 
     void omit(const Omission& omission, const std::string& path) {

@@ -67,8 +67,8 @@ class Revert {
           history_(cfsd_, status, run.node) {}
 
     int run() {
-        if (const auto error = plan_files()) {
-            return fail(error->text + ". Nothing was restored");
+        if (const auto done = plan_files(); !done) {
+            return fail(done.error().text + ". Nothing was restored");
         }
         plan_directories();
         if (run_->removals.empty() && (plan_.empty() || run_->end)) {
@@ -107,7 +107,7 @@ class Revert {
 
     // ---- the plan -------------------------------------------------------------------------------
 
-    [[nodiscard]] std::optional<cfs::control::Error> plan_files() {
+    [[nodiscard]] Cfsd::Result<void> plan_files() {
         for (const cfs::Guest& guest : tree_->guests()) {
             guests_[guest.id] = tree_->path_of(guest.file->inode);
         }
@@ -123,10 +123,10 @@ class Revert {
             } else if (const auto change = history_.own_change_of(removal)) {
                 plan_file(removal.path, change->before);
             } else {
-                return change.error();
+                return std::unexpected{change.error()};
             }
         }
-        return std::nullopt;
+        return {};
     }
 
     void plan_file(const std::string& path, const std::optional<FileContent>& old) {

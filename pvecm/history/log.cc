@@ -7,6 +7,7 @@
 #include "pvecm/conflict/comparison.h"
 #include "pvecm/history/history_run.h"
 #include "pvecm/history/missed_changes.h"
+#include "totem/core/text.h"
 
 namespace pvecm::history {
 
@@ -51,9 +52,11 @@ class DiscardedVersions {
 };
 
 std::string details_of(const Run& run, const FileVersion& version, bool discarded) {
-    std::string text;
-    const auto add = [&text](bool wanted, const std::string& detail) {
-        text += wanted ? (text.empty() ? "  (" : ", ") + detail : "";
+    std::vector<std::string> details;
+    const auto add = [&details](bool wanted, const std::string& detail) {
+        if (wanted) {
+            details.push_back(detail);
+        }
     };
     const bool found = version.action == cfs::control::action::kFound;
     add(version.exists, std::to_string(version.size) + (version.size == 1 ? " byte" : " bytes"));
@@ -63,7 +66,7 @@ std::string details_of(const Run& run, const FileVersion& version, bool discarde
     add(!version.exact && !found, "by catching up");
     add(discarded, "discarded: see pvecm conflict show");
     add(version.exists && !version.readable, "content not kept");
-    return (text.empty() ? text : text + ')') +
+    return (details.empty() ? "" : "  (" + totem::joined(details) + ')') +
            (found ? "" : "  by " + author_text(version.author));
 }
 
@@ -176,8 +179,8 @@ int print_log(Run& run) {
     const bool shorten = limit != 0 && !run.values.flag("json") && run.filter.guest == 0;
     LogLines lines(named.path, run.filter, {limit, shorten});
     MissedChanges missed(run.history, lines);
-    if (const auto error = missed.fetch()) {
-        return run.fail(error->text);
+    if (const auto done = missed.fetch(); !done) {
+        return run.fail(done.error().text);
     }
     DiscardedVersions undone(run);
     LogOutput output(run);

@@ -46,9 +46,9 @@ MissedChanges::Record MissedChanges::known(const FileVersion& version) const {
     return records_.contains(burst_key(version)) ? Record::kComplete : Record::kNone;
 }
 
-std::optional<cfs::control::Error> MissedChanges::fetch() {
+Cfsd::Result<void> MissedChanges::fetch() {
     if (own_->others().empty()) {
-        return std::nullopt;
+        return {};
     }
     // Versions of other times and authors tell which ones count: one that undid a discarded change
     // has the old time of its file.
@@ -62,7 +62,7 @@ std::optional<cfs::control::Error> MissedChanges::fetch() {
         return horizon_ == 0 && !is_before_period(version);
     });
     if (!searched) {
-        return searched.error();
+        return std::unexpected{searched.error()};
     }
     for (const FileHistory::Other& other : own_->others()) {
         Reading reading{lines_};
@@ -79,7 +79,7 @@ std::optional<cfs::control::Error> MissedChanges::fetch() {
             errors_ += "\n    " + printable_path(done.error().text);
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 std::string MissedChanges::silence() const {

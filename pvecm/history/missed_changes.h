@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -30,7 +29,7 @@ class MissedChanges {
     MissedChanges(const FileHistory& own, LogLines lines) : own_(&own), lines_(std::move(lines)) {}
 
     // Reads the histories as far as the log can reach. It fails only if this node's does.
-    [[nodiscard]] std::optional<cfs::control::Error> fetch();
+    [[nodiscard]] Cfsd::Result<void> fetch();
     // As FileHistory::silence(), also if the other nodes have stopped answering since.
     [[nodiscard]] std::string silence() const;
 

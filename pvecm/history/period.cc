@@ -2,13 +2,14 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <cmath>
 #include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include "totem/core/parse_number.h"
 
 namespace pvecm {
 
@@ -73,12 +74,8 @@ std::optional<double> seconds_of_unit(const std::string& name) {
 
 // Such as "1.5". Milliseconds since 1970 are too large, so they do not pass for seconds.
 std::optional<double> take_amount(Cursor& text) {
-    const std::string digits = text.take_any_of("0123456789.");
-    const char* const end = digits.data() + digits.size();
-    double amount = 0;
-    const auto read = std::from_chars(digits.data(), end, amount);
-    return read.ec == std::errc{} && read.ptr == end && amount < 1e10 ? std::optional(amount)
-                                                                      : std::nullopt;
+    const auto amount = totem::parse_number<double>(text.take_any_of("0123456789."));
+    return amount && *amount < 1e10 ? amount : std::nullopt;
 }
 
 // "1h30m", "-1h" and "1 hour ago" are past, and "+1h" is future. Each number needs its unit.

@@ -21,14 +21,14 @@ std::unexpected<Error> failure(const std::string& what, const std::string& path,
 Cfsd::Result<Reverted> restore(FileWriter& writer, const FileContent& content, bool closed) {
     const FileVersion& version = content.version;
     // A directory in the file's place stays.
-    const int error =
+    const auto done =
         version.exists
             ? writer.write(version.path, content.bytes,
                            {.owner_only = version.owner_only || closed, .replaces = true})
-        : writer.is_directory(version.path) ? EISDIR
+        : writer.is_directory(version.path) ? std::unexpected{EISDIR}
                                             : writer.remove(version.path);
-    if (error != 0) {
-        return failure(version.exists ? "write" : "remove", version.path, error);
+    if (!done) {
+        return failure(version.exists ? "write" : "remove", version.path, done.error());
     }
     return Reverted{version.exists ? "restored" : "removed", version};
 }
@@ -46,8 +46,8 @@ bool can_move_back(const FileHistory& history, const FileVersion& last) {
 Cfsd::Result<Reverted> move_back(FileWriter& writer, const FileVersion& last) {
     const std::string& from = last.exists ? last.path : last.other;
     const std::string& to = last.exists ? last.other : last.path;
-    if (const int error = writer.move(from, to)) {
-        return failure("move it back to", to, error);
+    if (const auto moved = writer.move(from, to); !moved) {
+        return failure("move it back to", to, moved.error());
     }
     return Reverted{"moved", {.path = to}, from};
 }

@@ -20,16 +20,18 @@
 #include "pvecm/guests/named_files.h"
 #include "pvecm/guests/storages.h"
 #include "pvecm/guests/used_ids.h"
+#include "totem/core/text.h"
+#include "totem/host/durable_file.h"
 #include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
 
 namespace {
 
-// 0, or the errno.
-int rename_staged(const std::filesystem::path& from, const std::filesystem::path& to,
-                  unsigned flags) {
-    return ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), flags) == 0 ? 0 : errno;
+Result<void, int> rename_staged(const std::filesystem::path& from, const std::filesystem::path& to,
+                                unsigned flags) {
+    return totem::host::with_errno(
+        ::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), flags) == 0);
 }
 
 std::string cannot_write(const std::string& path, int error) {
@@ -40,7 +42,7 @@ std::string cannot_write(const std::string& path, int error) {
 
 // A slow disk gets a write only after it was acknowledged, so a power loss can take it back. A busy
 // cluster's backlog may never be empty: it is enough that its oldest change is younger than ours.
-Error wait_for_disk(const Context& context) {
+Result<void> wait_for_disk(const Context& context) {
     constexpr std::chrono::seconds kDiskTimeout{60};
     const auto start = std::chrono::steady_clock::now();
     const auto stored = [&] {
@@ -53,8 +55,9 @@ Error wait_for_disk(const Context& context) {
                 status["backlog"]["seconds"] < waited);
     };
     return totem::process::wait_until(stored, kDiskTimeout)
-               ? Error{}
-               : "this node's disk has not stored the files within a minute; see pvecm health";
+               ? Result<void>{}
+               : std::unexpected{
+                     "this node's disk has not stored the files within a minute; see pvecm health"};
 }
 
 }  // namespace
@@ -94,9 +97,9 @@ std::string listed_under(const std::string& title, const guests::Lines& lines) {
     return text;
 }
 
-Error problems_under(const std::string& title, const guests::Lines& problems) {
+Result<void> unless_problems(const std::string& title, const guests::Lines& problems) {
     const std::string text = listed_under(title, problems);
-    return text.empty() ? Error{} : text.substr(0, text.size() - 1);
+    return text.empty() ? Result<void>{} : std::unexpected{text.substr(0, text.size() - 1)};
 }
 
 void report_departed(const Message& journal, const guests::Files& files, std::ostream& out) {
@@ -105,14 +108,14 @@ void report_departed(const Message& journal, const guests::Files& files, std::os
         std::erase(ids, guest.id);
     }
     if (!ids.empty()) {
-        out << "These guests had arrived, and were moved or removed since: " << guests::joined(ids)
+        out << "These guests had arrived, and were moved or removed since: " << totem::joined(ids)
             << ". Their old files stay in '" << journal.text("backup") << "'.\n";
     }
 }
 
-Error GuestTransfer::save_journal(const std::string& arriving) {
-    if (Error error = wait_for_disk(context_)) {
-        return error;
+Result<void> GuestTransfer::save_journal(const std::string& arriving) {
+    if (auto done = wait_for_disk(context_); !done) {
+        return done;
     }
     set_arrived(journal_, arrived_);
     if (!arriving.empty()) {
@@ -127,15 +130,15 @@ bool GuestTransfer::copy_mode(const std::string& path, const std::filesystem::pa
            ::chmod(to.c_str(), entry->is_directory() ? 0700 : 0600) == 0;
 }
 
-Error GuestTransfer::stage(const std::string& path, const std::string& text,
-                           const std::filesystem::path& staged) const {
+Result<void> GuestTransfer::stage(const std::string& path, const std::string& text,
+                                  const std::filesystem::path& staged) const {
     std::filesystem::path directory;
     for (const auto& name : std::filesystem::path(path).parent_path()) {
         directory /= name;
         const std::filesystem::path mounted = mount_of(context_) / directory;
         if (::mkdir(mounted.c_str(), 0755) == 0 ? !copy_mode(directory, mounted)
                                                 : errno != EEXIST) {
-            return cannot_write(path, errno);
+            return std::unexpected{cannot_write(path, errno)};
         }
     }
     ::unlink(staged.c_str());  // of a killed run, perhaps with another mode
@@ -144,66 +147,67 @@ Error GuestTransfer::stage(const std::string& path, const std::string& text,
         stream << text;
         stream.close();
         if (stream) {
-            return std::nullopt;
+            return {};
         }
     }
-    return cannot_write(path, errno);
+    return std::unexpected{cannot_write(path, errno)};
 }
 
-Error GuestTransfer::put_file(const std::string& path, const std::string& text) const {
+Result<void> GuestTransfer::put_file(const std::string& path, const std::string& text) const {
     const std::filesystem::path target = mount_of(context_) / path;
     if (const auto present = read_text(target); present && *present == text) {
-        return std::nullopt;  // several guests may name one file
+        return {};  // several guests may name one file
     }
     const std::filesystem::path staged = target.parent_path() / guests::kStagedPrefix;
-    Error error = stage(path, text, staged);
+    auto done = stage(path, text, staged);
     const bool is_merged = path == guests::kStorageFile || path == guests::kUsedIdsFile;
     const unsigned flags = is_merged ? 0 : RENAME_NOREPLACE;
-    if (const int failure = error ? 0 : rename_staged(staged, target, flags); failure != 0) {
-        error = cannot_write(path, failure);
+    if (const auto renamed = done ? rename_staged(staged, target, flags) : Result<void, int>{};
+        !renamed) {
+        done = std::unexpected{cannot_write(path, renamed.error())};
     }
-    if (error) {
+    if (!done) {
         ::unlink(staged.c_str());
     }
-    return error;
+    return done;
 }
 
-Error GuestTransfer::put_guests(const std::vector<guests::Guest>& guests,
-                                const guests::Files& own) {
+Result<void> GuestTransfer::put_guests(const std::vector<guests::Guest>& guests,
+                                       const guests::Files& own) {
     for (const guests::Guest& guest : guests) {
-        if (Error error = put_guest(guest, own)) {
-            return error;
+        if (auto done = put_guest(guest, own); !done) {
+            return done;
         }
     }
     return save_journal();
 }
 
 // Its rules and other files come first, so that the guest never starts without them.
-Error GuestTransfer::put_guest(const guests::Guest& guest, const guests::Files& own) {
+Result<void> GuestTransfer::put_guest(const guests::Guest& guest, const guests::Files& own) {
     const std::filesystem::path mount = mount_of(context_);
     const std::filesystem::path staged = mount / staged_path(guest);
-    Error error;
+    Result<void> done;
     for (const std::string& path : guest.files) {
-        error = error ? error : put_file(path, own.at(path));
+        done = done ? put_file(path, own.at(path)) : done;
     }
-    error = error ? error : stage(guest.path, own.at(guest.path), staged);
-    error = error ? error : save_journal(guest.id);
-    if (error) {
-        return error;
+    done = done ? stage(guest.path, own.at(guest.path), staged) : done;
+    done = done ? save_journal(guest.id) : done;
+    if (!done) {
+        return done;
     }
-    const int failure = rename_staged(staged, mount / guest.path, RENAME_NOREPLACE);
-    if (failure == 0) {
+    const auto renamed = rename_staged(staged, mount / guest.path, RENAME_NOREPLACE);
+    if (renamed) {
         arrived_.insert(guest.id);
-        return std::nullopt;
+        return {};
     }
     // The id is another guest's now. After any other error, the rename may yet take effect.
-    if (failure == EEXIST && !save_journal()) {
+    if (renamed.error() == EEXIST && save_journal()) {
         ::unlink(staged.c_str());
-        if (std::ranges::count(guest.files, guest.firewall_path()) != 0) {
+        if (std::ranges::contains(guest.files, guest.firewall_path())) {
             ::unlink((mount / guest.firewall_path()).c_str());
         }
     }
-    return cannot_write(guest.path, failure);
+    return std::unexpected{cannot_write(guest.path, renamed.error())};
 }
 
 }  // namespace pvecm::membership

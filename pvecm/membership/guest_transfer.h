@@ -13,7 +13,7 @@
 
 namespace pvecm::membership {
 
-using TreeResult = totem::Result<cfs::State>;
+using TreeResult = Result<cfs::State>;
 
 [[nodiscard]] TreeResult running_tree(const Context& context);
 // Empty if the node had no database.
@@ -22,7 +22,7 @@ using TreeResult = totem::Result<cfs::State>;
 
 // Empty without lines.
 [[nodiscard]] std::string listed_under(const std::string& title, const guests::Lines& lines);
-[[nodiscard]] Error problems_under(const std::string& title, const guests::Lines& problems);
+[[nodiscard]] Result<void> unless_problems(const std::string& title, const guests::Lines& problems);
 // Names the guests that the journal has as arrived, and that are not on its node in `files`.
 void report_departed(const Message& journal, const guests::Files& files, std::ostream& out);
 
@@ -34,18 +34,18 @@ class GuestTransfer {
         : context_(context), journal_(journal), source_(source), arrived_(std::move(arrived)) {}
 
     // It first waits until this node's disk has what was written. `arriving` is a staged guest.
-    [[nodiscard]] Error save_journal(const std::string& arriving = {});
+    [[nodiscard]] Result<void> save_journal(const std::string& arriving = {});
     // Only storage.cfg is ever replaced.
-    [[nodiscard]] Error put_file(const std::string& path, const std::string& text) const;
+    [[nodiscard]] Result<void> put_file(const std::string& path, const std::string& text) const;
     // Ends at the first that fails.
-    [[nodiscard]] Error put_guests(const std::vector<guests::Guest>& guests,
-                                   const guests::Files& own);
+    [[nodiscard]] Result<void> put_guests(const std::vector<guests::Guest>& guests,
+                                          const guests::Files& own);
 
   private:
-    [[nodiscard]] Error put_guest(const guests::Guest& guest, const guests::Files& own);
+    [[nodiscard]] Result<void> put_guest(const guests::Guest& guest, const guests::Files& own);
     // Writes what belongs at `path` to `staged`, in the same directory.
-    [[nodiscard]] Error stage(const std::string& path, const std::string& text,
-                              const std::filesystem::path& staged) const;
+    [[nodiscard]] Result<void> stage(const std::string& path, const std::string& text,
+                                     const std::filesystem::path& staged) const;
     // False if that fails.
     [[nodiscard]] bool copy_mode(const std::string& path, const std::filesystem::path& to) const;
 

@@ -14,8 +14,8 @@
 #include "pvecm/membership/kept_guests.h"
 #include "pvecm/membership/own_files.h"
 #include "pvecm/membership/sponsor.h"
-#include "pvecm/new_file.h"
 #include "pvecm/proxmox/proxmox.h"
+#include "totem/host/durable_file.h"
 #include "totem/host/history.h"
 #include "totem/process/wait_until.h"
 
@@ -28,14 +28,12 @@ constexpr std::chrono::seconds kQuorumTimeout{45};
 constexpr std::chrono::minutes kMemberTimeout{4};
 
 // Makes this host read a file without a transport line as knet, like the members.
-Error record_knet(const Context& context, const totem::config::ClusterConfig& config) {
+Result<void> record_knet(const Context& context, const totem::config::ClusterConfig& config) {
     const std::string& configured = config.system.state_dir;
     const std::string directory = configured.empty() ? context.var_lib + "/corosync" : configured;
     std::error_code ignored;  // the write reports it
     std::filesystem::create_directories(directory, ignored);
-    const std::string problem =
-        totem::host::record_history(directory, totem::config::History::kCorosync3);
-    return problem.empty() ? Error{} : problem;
+    return totem::host::record_history(directory, totem::config::History::kCorosync3);
 }
 
 std::string unfinished_text(const Context& context, const Message& journal) {
@@ -83,49 +81,50 @@ LocalState Join::local_state() const {
     return {context_, key_path.empty() ? context_.key_path : key_path};
 }
 
-Error Join::run() {
-    Error error = load_journal();
-    error = error || journal_.has("cluster") ? error : check_before_login();
-    error = error ? error : log_in();
-    error = error ? error : resume_or_begin();
-    if (error) {
-        return error;
+Result<void> Join::run() {
+    auto done = load_journal();
+    done = !done || journal_.has("cluster") ? done : check_before_login();
+    done = done ? log_in() : done;
+    done = done ? resume_or_begin() : done;
+    if (!done) {
+        return done;
     }
     // Only a run that has found the cluster's files here can find new guests among them.
     const std::string copy_reason = journal_.has("installed") ? "before-undo" : "";
-    Error failure = finish();
-    const bool joined = !failure;
-    failure = failure ? failure : keep_guests();
+    const auto joined = finish();
+    const auto complete = joined ? keep_guests() : joined;
     if (!joined && members_need_its_vote()) {
-        return *failure +
-               "\nThis node stays, because the cluster has lost another node and needs its vote. "
-               "Bring that node back, or remove it with pvecm delnode. Then repeat 'pvecm add " +
-               options_.host + '\'';
+        return std::unexpected{
+            complete.error() +
+            "\nThis node stays, because the cluster has lost another node and needs its vote. "
+            "Bring that node back, or remove it with pvecm delnode. Then repeat 'pvecm add " +
+            options_.host + '\''};
     }
-    if (failure && !journal_.has("guests_begun")) {
-        return undo(*failure, copy_reason);
+    if (!complete && !journal_.has("guests_begun")) {
+        return undo(complete.error(), copy_reason);
     }
     static_cast<void>(member_->call("done"));  // the end of the session releases the locks too
     const auto proxmox = Proxmox::of(context_);
-    error = proxmox && joined ? proxmox->after_join(steps_) : std::nullopt;
+    done = proxmox && joined ? proxmox->after_join(steps_) : Result<void>{};
     // While the journal exists, so that repeating the command finishes this too.
     if (joined) {
         fit_device_to_nodes(context_, steps_,
                             FreshJoin{totem::NodeId{cluster_.member_id}, &*member_, runs_device_});
     }
-    if (failure) {
-        return (error ? *error + '\n' : "") + *failure + '\n' + unfinished_text(context_, journal_);
+    if (!complete) {
+        return std::unexpected{(done ? "" : done.error() + '\n') + complete.error() + '\n' +
+                               unfinished_text(context_, journal_)};
     }
-    remove_file(LocalState::journal_path(context_));
-    if (!error) {
+    totem::host::remove_file(LocalState::journal_path(context_));
+    if (done) {
         step("successfully added node '" + options_.node.name + "' to cluster.");
     }
-    return error;
+    return done;
 }
 
-totem::Result<bool> Join::has_guests_in_backup() {
+Result<bool> Join::has_guests_in_backup() {
     // A journal that cannot be read must not keep the node from leaving.
-    if (load_journal().has_value() && !journal_.has("cluster")) {
+    if (!load_journal() && !journal_.has("cluster")) {
         return false;
     }
     std::error_code ignored;
@@ -133,19 +132,19 @@ totem::Result<bool> Join::has_guests_in_backup() {
         !std::filesystem::exists(journal_.text("backup"), ignored)) {
         return false;
     }
-    if (const Error error = OwnFiles(context_, journal_, local_state(), steps_).check()) {
-        return std::unexpected{*error};
+    if (const auto done = OwnFiles(context_, journal_, local_state(), steps_).check(); !done) {
+        return std::unexpected{done.error()};
     }
     return true;
 }
 
-Error Join::give_up() { return end_with_own_files("before-leave"); }
+Result<void> Join::give_up() { return end_with_own_files("before-leave"); }
 
-Error Join::load_journal() {
+Result<void> Join::load_journal() {
     const std::string path = LocalState::journal_path(context_);
     const auto journal = read_join_journal(path);
     if (!journal) {
-        return journal.error();
+        return std::unexpected{journal.error()};
     }
     journal_ = *journal;
     options_.keep_guests = options_.keep_guests || journal_.has("keep_guests");
@@ -154,25 +153,25 @@ Error Join::load_journal() {
         journal_.erase("installed");
         journal_.set("replaced", "1");
     } else if (separated_by_hand) {
-        remove_file(path);
+        totem::host::remove_file(path);
         journal_ = {};
     } else if (journal_.has("cluster") && has_config_of_cluster(context_, journal_)) {
         journal_.set("installed", "1");
     }
-    return std::nullopt;
+    return {};
 }
 
-Error Join::save_journal() { return save_join_journal(context_, journal_); }
+Result<void> Join::save_journal() { return save_join_journal(context_, journal_); }
 
 // Before ssh asks for a password.
-Error Join::check_before_login() {
+Result<void> Join::check_before_login() {
     Problems problems = old_state_problems(context_, options_.keep_guests);
     const Problems addresses = address_problems(context_, options_.node);
     problems.insert(problems.end(), addresses.begin(), addresses.end());
     return judge(context_, problems, options_.force && addresses.empty());
 }
 
-Error Join::log_in() {
+Result<void> Join::log_in() {
     step("Establishing ssh connection with host '" + options_.host + '\'');
     const bool is_new = !journal_.has("cluster");
     const Login login(options_.host, {.proxmox_prompts = true,
@@ -181,51 +180,54 @@ Error Join::log_in() {
     auto member = RemoteHost::connect(login);
     if (!member) {
         lacks_only_trust_ = is_new && login.lacked_trust();
-        return member.error();
+        return std::unexpected{member.error()};
     }
     member_.emplace(std::move(*member));
     step("Login succeeded.");
     auto cluster = ask_cluster_info(*member_);
     if (!cluster) {
-        return cluster.error();
+        return std::unexpected{cluster.error()};
     }
     cluster_ = std::move(*cluster);
-    return std::nullopt;
+    return {};
 }
 
-Error Join::resume_or_begin() {
+Result<void> Join::resume_or_begin() {
     if (!journal_.has("cluster")) {
         return begin(false);
     }
     if (journal_.text("cluster") != cluster_name() || journal_.text("name") != options_.node.name) {
-        return "the join of '" + journal_.text("name") + "' to cluster '" +
-               journal_.text("cluster") + "' was interrupted. Finish it with 'pvecm add " +
-               journal_.text("host") + "', or give it up with 'pvecm leave'";
+        return std::unexpected{"the join of '" + journal_.text("name") + "' to cluster '" +
+                               journal_.text("cluster") +
+                               "' was interrupted. Finish it with 'pvecm add " +
+                               journal_.text("host") + "', or give it up with 'pvecm leave'"};
     }
     if (find_node(cluster_.file.config, options_.node.name) != nullptr) {
         return resume();
     }
     add_missing_options(journal_, options_.node);
-    Error error;
+    Result<void> done;
     if (journal_.has("installed") && !journal_.has("keep_guests") &&
         Cfsd(context_).takes_writes()) {
-        remove_file(LocalState::journal_path(context_));  // it works, in a cluster of that name
+        // It works, in a cluster of that name.
+        totem::host::remove_file(LocalState::journal_path(context_));
     } else {
         step("Undoing the interrupted join");
-        error = end_with_own_files("before-undo");
+        done = end_with_own_files("before-undo");
     }
     journal_ = {};
-    error = error ? error : check_before_login();
-    return error ? error : begin(true);
+    done = done ? check_before_login() : done;
+    return done ? begin(true) : done;
 }
 
-Error Join::resume() {
+Result<void> Join::resume() {
     if (journal_.has("installed") && options_.keep_guests && !journal_.has("keep_guests")) {
-        return "the interrupted join was begun without -keep-guests. Repeat it as it was";
+        return std::unexpected{
+            "the interrupted join was begun without -keep-guests. Repeat it as it was"};
     }
     step("Resuming the interrupted join");
-    if (Error error = journal_.has("installed") ? std::nullopt : start_from_own_files()) {
-        return error;
+    if (auto done = journal_.has("installed") ? Result<void>{} : start_from_own_files(); !done) {
+        return done;
     }
     // Its repair of the quorum device may have left the lock, for which the member would wait.
     ClusterLock::free_abandoned(change_lock(context_));
@@ -235,77 +237,80 @@ Error Join::resume() {
 }
 
 // The node may have run since its backup was made, and may have new guests.
-Error Join::start_from_own_files() {
-    if (Error error = OwnFiles(context_, journal_, local_state(), steps_).restore("before-undo")) {
-        return error;
+Result<void> Join::start_from_own_files() {
+    if (auto done = OwnFiles(context_, journal_, local_state(), steps_).restore("before-undo");
+        !done) {
+        return done;
     }
     journal_.set("backup", local_state().new_backup_path("before-join"));
-    Error error = save_journal();
-    if (error || journal_.has("keep_guests")) {
-        return error;
+    auto done = save_journal();
+    if (!done || journal_.has("keep_guests")) {
+        return done;
     }
     if (!options_.keep_guests) {
         return judge(context_, guest_problems(context_), options_.force);
     }
     journal_.set("keep_guests", "1");
-    error = check_guests();
-    return error ? error : save_journal();
+    done = check_guests();
+    return done ? save_journal() : done;
 }
 
-Error Join::check_guests() {
+Result<void> Join::check_guests() {
     if (!options_.keep_guests) {
-        return std::nullopt;
+        return {};
     }
-    if (Error error = preview_guests(context_, *member_, options_.node.name, steps_)) {
-        return error;
+    if (auto done = preview_guests(context_, *member_, options_.node.name, steps_); !done) {
+        return done;
     }
     const dialog::Question question{"Join cluster '" + cluster_name() + "'?",
                                     dialog::Unattended::kAgreesWithoutTerminal};
-    return options_.ask ? dialog::refusal(context_, question) : std::nullopt;
+    return options_.ask ? dialog::confirm(context_, question) : Result<void>{};
 }
 
-Error Join::ask_to_join(Message request) {
+Result<void> Join::ask_to_join(Message request) {
     const Reply offer = member_->call("join", std::move(request), kMemberTimeout);
     if (!offer) {
-        return "An error occurred on the cluster node " + offer.error() + "\nCluster join aborted!";
+        return std::unexpected{"An error occurred on the cluster node " + offer.error() +
+                               "\nCluster join aborted!"};
     }
     offer_ = *offer;
     node_id_ = static_cast<std::uint32_t>(offer_.number("nodeid").value_or(0));
-    return std::nullopt;
+    return {};
 }
 
-Error Join::begin(bool was_interrupted) {
+Result<void> Join::begin(bool was_interrupted) {
     step("Checking this node against cluster '" + cluster_name() + '\'');
     context_.err << ignored_priorities(cluster_.file.config, options_.node);
-    Error error = add_default_address(context_, cluster_, options_.node);
-    error = error ? error : judge(context_, address_problems(context_, options_.node), false);
-    if (!error) {
+    auto done = add_default_address(context_, cluster_, options_.node);
+    done = done ? judge(context_, address_problems(context_, options_.node), false) : done;
+    if (done) {
         Problems problems = cluster_problems(cluster_, options_.host);
         std::ranges::move(device_problems(context_, cluster_, options_.node),
                           std::back_inserter(problems));
-        error = judge(context_, problems, options_.force && !is_too_old(cluster_.release));
+        done = judge(context_, problems, options_.force && !is_too_old(cluster_.release));
     }
-    error = error ? error : check_guests();
+    done = done ? check_guests() : done;
     Message request = to_message(options_.node);
     if (was_interrupted || options_.force) {
         request.set("force", "1");  // the interrupted request may have arrived only now
     }
-    error = error ? error : ask_to_join(std::move(request));
-    if (error) {
-        return error;
+    done = done ? ask_to_join(std::move(request)) : done;
+    if (!done) {
+        return done;
     }
     const auto resolved = resolve_here(context_, offer_.text("config"));
     if (!resolved || resolved->self != totem::NodeId{node_id_}) {
-        return "totemd would not start as the new node here: " +
-               (resolved ? "this host has the address of another node" : resolved.error());
+        return std::unexpected{
+            "totemd would not start as the new node here: " +
+            (resolved ? "this host has the address of another node" : resolved.error())};
     }
     for (const auto& [network, address] : options_.node.addresses) {
         step("Testing UDP on ring " + std::to_string(network) + ", from and to " + address);
     }
-    error =
+    done =
         judge(context_, network_problems(*member_, cluster_.member_id, *resolved), options_.force);
-    if (error) {
-        return error;
+    if (!done) {
+        return done;
     }
     journal_ = to_message(options_.node);
     journal_.set("format", "1");
@@ -322,11 +327,11 @@ Error Join::begin(bool was_interrupted) {
     return save_journal();
 }
 
-Error Join::finish() {
+Result<void> Join::finish() {
     step("Request addition of this node");
     const Reply files = member_->call("commit", {}, kMemberTimeout);
     if (!files) {
-        return files.error();
+        return std::unexpected{files.error()};
     }
     step("Join request OK, finishing setup locally");
     // The configuration or the key may have changed since an interrupted run installed them.
@@ -334,47 +339,48 @@ Error Join::finish() {
     const auto key = read_text(journal_.text("key_path"));
     const bool current = journal_.has("installed") && config && *config == files->text("config") &&
                          (key ? *key : "") == files->text("key");
-    if (Error error = current ? std::nullopt : install(*files)) {
-        return error;
+    if (auto done = current ? Result<void>{} : install(*files); !done) {
+        return done;
     }
     step("starting totemd and cfsd");
-    Error error = start_daemons(context_);
-    error = error ? error : wait_for_cluster(*files);
-    return error ? error : make_node_directory(context_, options_.node.name);
+    auto done = start_daemons(context_);
+    done = done ? wait_for_cluster(*files) : done;
+    return done ? make_node_directory(context_, options_.node.name) : done;
 }
 
-Error Join::install(const Message& files) {
+Result<void> Join::install(const Message& files) {
     step("stopping pve-cluster service");
-    Error error = stop_daemons(context_);
-    if (!error && !journal_.has("installed")) {
+    auto done = stop_daemons(context_);
+    if (done && !journal_.has("installed")) {
         const LocalState state = local_state();
         step("backup old database to '" + journal_.text("backup") + '\'');
-        error = options_.keep_guests ? context_.daemons.store_backlog() : std::nullopt;
-        error = error ? error : state.back_up(journal_.text("backup"));
-        error = error ? error : state.remove_configuration();
-        error = error ? error : state.remove_database();
+        done = options_.keep_guests ? context_.daemons.store_backlog() : Result<void>{};
+        done = done ? state.back_up(journal_.text("backup")) : done;
+        done = done ? state.remove_configuration() : done;
+        done = done ? state.remove_database() : done;
     }
-    if (!error && offer_.has("assumes_knet")) {
-        error = record_knet(context_, cluster_.file.config);
+    if (done && offer_.has("assumes_knet")) {
+        done = record_knet(context_, cluster_.file.config);
     }
-    if (error) {
-        return error;
+    if (!done) {
+        return done;
     }
     step("writing the cluster's key and corosync.conf");
     if (const std::string path = journal_.text("key_path"); !path.empty()) {
-        error = overwrite_file(path, 0400, files.text("key"));
+        done = totem::host::overwrite_file(path, 0400, files.text("key"));
     }
     // A file that holds the key must be private.
     const unsigned mode = cluster_.file.config.totem.key.empty() ? 0644 : 0600;
-    error = error ? error : overwrite_file(context_.config.path(), mode, files.text("config"));
-    if (error) {
-        return error;
+    done = done ? totem::host::overwrite_file(context_.config.path(), mode, files.text("config"))
+                : done;
+    if (!done) {
+        return done;
     }
     journal_.set("installed", "1");
     return save_journal();
 }
 
-Error Join::wait_for_cluster(const Message& files) {
+Result<void> Join::wait_for_cluster(const Message& files) {
     steps_ << "waiting for quorum..." << std::flush;
     bool met = false;
     const auto joined = [&] {
@@ -389,13 +395,13 @@ Error Join::wait_for_cluster(const Message& files) {
     const bool quorate = totem::process::wait_until(joined, kQuorumTimeout);
     step(quorate ? "OK" : "failed");
     if (!quorate) {
-        return "this node did not form a quorate ring with " + options_.host +
-               ". 'pvecm preflight' tests the network to all nodes";
+        return std::unexpected{"this node did not form a quorate ring with " + options_.host +
+                               ". 'pvecm preflight' tests the network to all nodes"};
     }
     steps_ << "waiting for the cluster's files..." << std::flush;
-    Error error = wait_writable(context_);
-    step(error ? "failed" : "OK");
-    return error;
+    auto done = wait_writable(context_);
+    step(done ? "OK" : "failed");
+    return done;
 }
 
 // Beside a quorum device, members that have lost their quorum could not take this node off the
@@ -410,43 +416,46 @@ bool Join::members_need_its_vote() {
            view->members.size() < view->listed.size() && others + 1 < view->sums.threshold;
 }
 
-Error Join::keep_guests() {
+Result<void> Join::keep_guests() {
     if (!options_.keep_guests) {
-        return std::nullopt;
+        return {};
     }
     step("adding this node's guests and storages to the cluster");
     return bring_guests(context_, journal_, steps_);
 }
 
-Error Join::undo(const std::string& why, const std::string& copy_reason) {
+Result<void> Join::undo(const std::string& why, const std::string& copy_reason) {
     context_.err << why << '\n';
     static_cast<void>(member_->call("done"));
-    Error error;
+    Result<void> done;
     if (journal_.text("added") == "1") {
         // While the connection is lost, the local state stays, so that a later run can finish.
         if (const auto reachable = ask_cluster_info(*member_); !reachable) {
-            error = reachable.error();
+            done = std::unexpected{reachable.error()};
         }
-        step(error ? "The join cannot be undone now" : "Undoing the join");
-        error = error ? error : stop_daemons(context_);
-        const Reply reply =
-            error ? std::unexpected{*error} : member_->call("withdraw", journal_, kMemberTimeout);
-        error = reply ? std::nullopt : Error{reply.error()};
+        step(done ? "Undoing the join" : "The join cannot be undone now");
+        done = done ? stop_daemons(context_) : done;
+        const Reply reply = done ? member_->call("withdraw", journal_, kMemberTimeout)
+                                 : std::unexpected{done.error()};
+        done = reply ? Result<void>{} : std::unexpected{reply.error()};
     }
-    error = error ? error : end_with_own_files(copy_reason);
-    if (!error) {
-        return "Cluster join aborted! This node and the node list are as they were";
+    done = done ? end_with_own_files(copy_reason) : done;
+    if (done) {
+        return std::unexpected{
+            "Cluster join aborted! This node and the node list are as they were"};
     }
-    return *error + "\nThe cluster may count this node's vote already, and lack quorum without " +
-           "it. Repeat 'pvecm add " + options_.host + "' to finish the join";
+    return std::unexpected{
+        done.error() +
+        "\nThe cluster may count this node's vote already, and lack quorum without " +
+        "it. Repeat 'pvecm add " + options_.host + "' to finish the join"};
 }
 
-Error Join::end_with_own_files(const std::string& copy_reason) {
-    Error error = OwnFiles(context_, journal_, local_state(), steps_).restore(copy_reason);
-    if (!error) {
-        remove_file(LocalState::journal_path(context_));
+Result<void> Join::end_with_own_files(const std::string& copy_reason) {
+    auto done = OwnFiles(context_, journal_, local_state(), steps_).restore(copy_reason);
+    if (done) {
+        totem::host::remove_file(LocalState::journal_path(context_));
     }
-    return error;
+    return done;
 }
 
 }  // namespace pvecm::membership

@@ -36,15 +36,15 @@ class Join {
     Join(Context& context, Options options, std::ostream& steps)
         : context_(context), options_(std::move(options)), steps_(steps) {}
 
-    [[nodiscard]] Error run();
+    [[nodiscard]] Result<void> run();
     // After a failed run(): whether ssh lacked trust, and no join has begun on this node.
     [[nodiscard]] bool lacks_only_trust() const { return lacks_only_trust_; }
 
     // For `pvecm leave`: whether an interrupted join may have left guests only in its backup. It is
     // an error if they cannot come back.
-    [[nodiscard]] totem::Result<bool> has_guests_in_backup();
+    [[nodiscard]] Result<bool> has_guests_in_backup();
     // After that has said yes: backs up the present state, and restores the one before the join.
-    [[nodiscard]] Error give_up();
+    [[nodiscard]] Result<void> give_up();
 
     // After a successful run().
     [[nodiscard]] const std::string& cluster_name() const {
@@ -53,24 +53,24 @@ class Join {
     [[nodiscard]] std::uint32_t node_id() const { return node_id_; }
 
   private:
-    Error load_journal();
-    Error save_journal();
-    Error check_before_login();
-    Error log_in();
-    Error resume_or_begin();
-    Error resume();
-    Error start_from_own_files();
-    Error begin(bool was_interrupted);
-    Error check_guests();
-    Error ask_to_join(Message request);
-    Error finish();
-    Error install(const Message& files);
-    Error wait_for_cluster(const Message& files);
+    Result<void> load_journal();
+    Result<void> save_journal();
+    Result<void> check_before_login();
+    Result<void> log_in();
+    Result<void> resume_or_begin();
+    Result<void> resume();
+    Result<void> start_from_own_files();
+    Result<void> begin(bool was_interrupted);
+    Result<void> check_guests();
+    Result<void> ask_to_join(Message request);
+    Result<void> finish();
+    Result<void> install(const Message& files);
+    Result<void> wait_for_cluster(const Message& files);
     [[nodiscard]] bool members_need_its_vote();
-    Error keep_guests();
+    Result<void> keep_guests();
     // For `copy_reason`, see OwnFiles::restore().
-    Error undo(const std::string& why, const std::string& copy_reason);
-    Error end_with_own_files(const std::string& copy_reason);
+    Result<void> undo(const std::string& why, const std::string& copy_reason);
+    Result<void> end_with_own_files(const std::string& copy_reason);
     [[nodiscard]] LocalState local_state() const;
     void step(const std::string& line);
 

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <ostream>
+#include <ranges>
 #include <system_error>
 #include <utility>
 
@@ -21,7 +22,9 @@
 #include "pvecm/network_options.h"
 #include "pvecm/remote/message.h"
 #include "totem/config/device.h"
+#include "totem/core/parse_number.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totem/host/example_config.h"
 
 namespace pvecm::membership {
@@ -47,18 +50,16 @@ std::string guest_files_text(const Context& context) {
     if (!list.contains("ids")) {
         return {};
     }
-    std::string names;
-    std::size_t count = 0;
+    std::vector<std::string> names;
     for (const auto& [id, guest] : list["ids"].items()) {
         const std::string type = guest.value("type", "");
         const auto path = node_directory(context, guest.value("node", "")) /
                           (type == "qemu" ? "qemu-server" : type) / (id + ".conf");
-        if (++count <= kNamedMax) {
-            names += (names.empty() ? "" : ", ") + totem::printable_text(path.string());
-        }
+        names.push_back(totem::printable_text(path.string()));
     }
-    return count > kNamedMax ? names + " and " + std::to_string(count - kNamedMax) + " more"
-                             : names;
+    return totem::joined(names | std::views::take(kNamedMax)) +
+           (names.size() > kNamedMax ? " and " + std::to_string(names.size() - kNamedMax) + " more"
+                                     : "");
 }
 
 // While the files are mounted.
@@ -82,7 +83,7 @@ bool ring_runs_example(Context& context) {
 
 }  // namespace
 
-totem::Result<ClusterInfo> ask_cluster_info(RemoteHost& member) {
+Result<ClusterInfo> ask_cluster_info(RemoteHost& member) {
     const std::int64_t before = clock_milliseconds();
     const Reply reply = member.call("cluster-info");
     const std::int64_t after = std::max(before, clock_milliseconds());
@@ -97,9 +98,10 @@ totem::Result<ClusterInfo> ask_cluster_info(RemoteHost& member) {
     cluster.device_silent = reply->has("device_silent");
     constexpr std::string_view kOffline = "offline:";
     for (const auto& field : reply->fields()) {
-        if (const auto id = field.first.starts_with(kOffline)
-                                ? parse_decimal(field.first.substr(kOffline.size()))
-                                : std::nullopt) {
+        if (const auto id =
+                field.first.starts_with(kOffline)
+                    ? totem::parse_number<std::uint64_t>(field.first.substr(kOffline.size()))
+                    : std::nullopt) {
             cluster.offline.push_back(totem::NodeId{static_cast<std::uint32_t>(*id)});
         }
     }
@@ -121,7 +123,7 @@ Problems old_state_problems(Context& context, bool keep_guests) {
     if (context.config.exists()) {
         problems.push_back("cluster config '" + context.config.path() + "' already exists");
     }
-    const Error unreadable = with_files_mounted(context, [&] {
+    const auto looked = with_files_mounted(context, [&] {
         if (has_shared_config(context)) {
             problems.push_back("cluster config '" + context.shared_config_path +
                                "' already exists. To leave that cluster, run 'pvecm leave'");
@@ -133,8 +135,8 @@ Problems old_state_problems(Context& context, bool keep_guests) {
             problems.emplace_back("this host has saved changes: see pvecm conflict show");
         }
     });
-    if (unreadable) {
-        problems.push_back("cannot look for guests on this host: " + *unreadable);
+    if (!looked) {
+        problems.push_back("cannot look for guests on this host: " + looked.error());
     }
     if (context.daemons.is_running(Daemon::kRing) && !ring_runs_example(context)) {
         problems.emplace_back("corosync is already running, is this node already in a cluster?!");
@@ -144,9 +146,10 @@ Problems old_state_problems(Context& context, bool keep_guests) {
 
 Problems guest_problems(Context& context) {
     Problems problems;
-    if (const Error error =
-            with_files_mounted(context, [&] { add_guest_problem(context, problems); })) {
-        problems.push_back("cannot look for guests on this host: " + *error);
+    if (const auto done =
+            with_files_mounted(context, [&] { add_guest_problem(context, problems); });
+        !done) {
+        problems.push_back("cannot look for guests on this host: " + done.error());
     }
     return problems;
 }
@@ -173,7 +176,9 @@ bool is_too_old(const std::string& release) { return ::strverscmp(release.c_str(
 
 bool can_join_through(const std::string& own, const std::string& member) {
     const std::size_t start = own.find('.') + 1;
-    const auto minor = parse_decimal(own.substr(start, own.find('.', start) - start)).value_or(0);
+    const auto minor =
+        totem::parse_number<std::uint64_t>(own.substr(start, own.find('.', start) - start))
+            .value_or(0);
     const bool is_previous =
         minor > 0 && member.starts_with(own.substr(0, start) + std::to_string(minor - 1) + '.');
     return !is_too_old(member) && (member == own || is_previous);
@@ -218,7 +223,7 @@ Problems device_problems(Context& context, const ClusterInfo& cluster, const New
     }
     Problems problems;
     for (const auto& listed : nodes_of(context, cluster.file.text)) {
-        if (std::ranges::count(plan.missing, listed.id) != 0) {
+        if (std::ranges::contains(plan.missing, listed.id)) {
             problems.push_back("the quorum device cannot be paused while " + label_of(listed) +
                                " is offline. Start that node, or if it is gone for good, first run "
                                "on a member: pvecm delnode " +
@@ -240,8 +245,8 @@ Problems device_problems(Context& context, const ClusterInfo& cluster, const New
 Problems network_problems(RemoteHost& member, std::uint32_t member_id,
                           const totem::config::ResolvedConfig& config) {
     const std::string token = "pvecm add probe " + std::to_string(clock_milliseconds()) + ' ';
-    if (const Error error = member.send("probe", {{"token", token}})) {
-        return {*error};
+    if (const auto done = member.send("probe", {{"token", token}}); !done) {
+        return {done.error()};
     }
     const auto here = silent_networks(config, totem::NodeId{member_id}, token);
     const Reply there = member.receive();
@@ -257,21 +262,21 @@ Problems network_problems(RemoteHost& member, std::uint32_t member_id,
         if (there->text("silent").contains(std::to_string(network))) {
             problems.push_back(blocked_path(link, link.local, peer->addresses[i]));
         }
-        if (std::ranges::count(*here, network) != 0) {
+        if (std::ranges::contains(*here, network)) {
             problems.push_back(blocked_path(link, peer->addresses[i], link.local));
         }
     }
     return problems;
 }
 
-Error add_default_address(Context& context, const ClusterInfo& cluster, NewNode& node) {
+Result<void> add_default_address(Context& context, const ClusterInfo& cluster, NewNode& node) {
     const auto& nodes = cluster.file.config.nodes;
     const auto member =
         std::ranges::find(nodes, cluster.member_id, &totem::config::NodeConfig::nodeid);
     const auto model = member != nodes.end() ? member : nodes.begin();
     if (model == nodes.end() || model->addresses.empty() ||
         node.addresses.contains(model->addresses.front().link)) {
-        return std::nullopt;
+        return {};
     }
     const auto& first = model->addresses.front();
     const auto theirs = resolve_address(context.host, first.text);
@@ -286,26 +291,27 @@ Error add_default_address(Context& context, const ClusterInfo& cluster, NewNode&
         own = nearby.front();
     }
     if (!own) {
-        return own.error() + "\nEnter the address of this node in /etc/hosts, or give it: -link" +
-               std::to_string(first.link) + " ADDRESS";
+        return std::unexpected{own.error() +
+                               "\nEnter the address of this node in /etc/hosts, or give it: -link" +
+                               std::to_string(first.link) + " ADDRESS"};
     }
     node.addresses.emplace(first.link, own->to_string());
-    return std::nullopt;
+    return {};
 }
 
-Error judge(Context& context, const Problems& problems, bool force) {
+Result<void> judge(Context& context, const Problems& problems, bool force) {
     if (problems.empty()) {
-        return std::nullopt;
+        return {};
     }
     std::string text = "detected the following error(s):\n";
     for (const std::string& problem : problems) {
         text += "* " + problem + '\n';
     }
     if (!force) {
-        return text + "Check if node may join a cluster failed!";
+        return std::unexpected{text + "Check if node may join a cluster failed!"};
     }
     context.err << text << "WARNING : detected error but forced to continue!\n";
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace pvecm::membership

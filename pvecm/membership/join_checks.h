@@ -24,7 +24,7 @@ struct ClusterInfo {
     reconfig::change::Nodes offline = {};
     bool device_silent = false;
 };
-[[nodiscard]] totem::Result<ClusterInfo> ask_cluster_info(RemoteHost& member);
+[[nodiscard]] Result<ClusterInfo> ask_cluster_info(RemoteHost& member);
 
 // Signs that this node has, or had, a cluster or guests of its own.
 [[nodiscard]] Problems old_state_problems(Context& context, bool keep_guests);
@@ -48,10 +48,10 @@ struct ClusterInfo {
 
 // For the cluster's first network: the host name's address, unless another address of this host
 // shares a subnet with the member and that one does not.
-[[nodiscard]] Error add_default_address(Context& context, const ClusterInfo& cluster,
-                                        NewNode& node);
+[[nodiscard]] Result<void> add_default_address(Context& context, const ClusterInfo& cluster,
+                                               NewNode& node);
 
 // The error for `problems`. With `force` they are printed as warnings instead.
-[[nodiscard]] Error judge(Context& context, const Problems& problems, bool force);
+[[nodiscard]] Result<void> judge(Context& context, const Problems& problems, bool force);
 
 }  // namespace pvecm::membership

@@ -6,10 +6,12 @@
 #include "pvecm/config_change.h"
 #include "pvecm/guests/named_files.h"
 #include "pvecm/membership/local_state.h"
+#include "totem/core/text.h"
+#include "totem/host/durable_file.h"
 
 namespace pvecm::membership {
 
-totem::Result<Message> read_join_journal(const std::string& path) {
+Result<Message> read_join_journal(const std::string& path) {
     if (std::error_code ignored; !std::filesystem::exists(path, ignored)) {
         return Message{};
     }
@@ -22,8 +24,8 @@ totem::Result<Message> read_join_journal(const std::string& path) {
     return *journal;
 }
 
-Error save_join_journal(const Context& context, const Message& journal) {
-    return overwrite_file(LocalState::journal_path(context), 0600, journal.encode());
+Result<void> save_join_journal(const Context& context, const Message& journal) {
+    return totem::host::overwrite_file(LocalState::journal_path(context), 0600, journal.encode());
 }
 
 std::string staged_path(const guests::Guest& guest) {
@@ -47,7 +49,7 @@ guests::Arrived arrivals_of(const Message& journal, const guests::Sides& sides, 
 }
 
 void set_arrived(Message& journal, const std::set<std::string>& ids) {
-    journal.set("arrived", guests::joined({ids.begin(), ids.end()}, " "));
+    journal.set("arrived", totem::joined(ids, " "));
     journal.erase("arriving");
 }
 

@@ -31,8 +31,8 @@
 namespace pvecm::membership {
 
 // Empty if there is none.
-[[nodiscard]] totem::Result<Message> read_join_journal(const std::string& path);
-[[nodiscard]] Error save_join_journal(const Context& context, const Message& journal);
+[[nodiscard]] Result<Message> read_join_journal(const std::string& path);
+[[nodiscard]] Result<void> save_join_journal(const Context& context, const Message& journal);
 
 // A guest's file is written under this name, recorded as arriving, and then renamed. So the cluster
 // shows whether the rename took place, even if the guest has been moved or destroyed since.

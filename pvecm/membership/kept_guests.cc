@@ -35,32 +35,35 @@ guests::Plan plan_on_host(Context& context, guests::Sides sides, const guests::A
 }
 
 // storage.cfg comes last, so that no storage is without its files.
-Error put_shared_files(const GuestTransfer& transfer, const guests::Files& files,
-                       ClusterLock lock) {
+Result<void> put_shared_files(const GuestTransfer& transfer, const guests::Files& files,
+                              ClusterLock lock) {
     std::vector<std::pair<std::string, std::string>> ordered(files.begin(), files.end());
     std::ranges::stable_partition(
         ordered, [](const auto& file) { return file.first != guests::kStorageFile; });
     for (const auto& [path, text] : ordered) {
-        if (Error error =
-                lock.renew() ? transfer.put_file(path, text) : "the lock of storage.cfg was lost") {
-            return error;
+        if (auto done = lock.renew() ? transfer.put_file(path, text)
+                                     : std::unexpected{"the lock of storage.cfg was lost"};
+            !done) {
+            return done;
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 // Each new guest needs this lock, so it is held only for the write, and the file is read again.
-Error put_used_ids(Context& context, const GuestTransfer& transfer, const guests::Files& own) {
+Result<void> put_used_ids(Context& context, const GuestTransfer& transfer,
+                          const guests::Files& own) {
     const std::string path(guests::kUsedIdsFile);
     const auto lock = ClusterLock::take({mount_of(context), "file-virtual-guest_used-guest-ids",
                                          context.lock_path + ".used-ids", context.var_lib},
                                         context.err, kFileLockTimeout);
     if (!lock) {
-        return lock.error();
+        return std::unexpected{lock.error()};
     }
     const auto theirs = totem::process::read_file(mount_of(context) / path);
     if (!theirs && theirs.error() != ENOENT) {
-        return "cannot read " + path + ": " + totem::process::read_file_problem(theirs.error());
+        return std::unexpected{"cannot read " + path + ": " +
+                               totem::process::read_file_problem(theirs.error())};
     }
     return transfer.put_file(
         path, guests::merged_used_ids(guests::text_of(own, path), theirs ? *theirs : ""));
@@ -68,20 +71,21 @@ Error put_used_ids(Context& context, const GuestTransfer& transfer, const guests
 
 }  // namespace
 
-Error preview_guests(Context& context, RemoteHost& member, const std::string& node,
-                     std::ostream& out) {
+Result<void> preview_guests(Context& context, RemoteHost& member, const std::string& node,
+                            std::ostream& out) {
     TreeResult tree = cfs::State{};
     if (std::error_code ignored;
         std::filesystem::exists(context.var_lib + "/pve-cluster/config.db", ignored)) {
         tree = std::unexpected<std::string>{"pmxcfs has them. Run quorate-move to-cfsd first"};
     }
     bool ha_runs = false;
-    const Error error = with_files_mounted(context, [&] {
+    const auto done = with_files_mounted(context, [&] {
         tree = running_tree(context);
         ha_runs = offline::ha_is_armed(context);
     });
-    if (error || !tree) {
-        return "cannot read this node's files: " + (error ? *error : tree.error());
+    if (!done || !tree) {
+        return std::unexpected{"cannot read this node's files: " +
+                               (done ? tree.error() : done.error())};
     }
     const guests::Files own = files_of(tree->tree());
     Message request;
@@ -90,7 +94,7 @@ Error preview_guests(Context& context, RemoteHost& member, const std::string& no
     }
     const Reply theirs = member.call("guest-files", request);
     if (!theirs) {
-        return theirs.error();
+        return std::unexpected{theirs.error()};
     }
     guests::Plan plan = plan_on_host(context, {own, theirs->fields(), node}, {});
     if (ha_runs) {
@@ -99,13 +103,14 @@ Error preview_guests(Context& context, RemoteHost& member, const std::string& no
             "pve-ha-lrm and then systemctl stop pve-ha-crm, and start both after the join");
     }
     if (!plan.problems.empty()) {
-        return listed_under("This node cannot join with its guests:", plan.problems) +
-               "Nothing was changed.";
+        return std::unexpected{
+            listed_under("This node cannot join with its guests:", plan.problems) +
+            "Nothing was changed."};
     }
     out << listed_under("This node takes along:", plan.taken)
         << listed_under("These stay in the backup, and do not reach the cluster:", plan.left)
         << listed_under("After the join:", plan.notes) << std::flush;
-    return std::nullopt;
+    return {};
 }
 
 Reply answer_guest_files(Context& context, const Message& request, Channel& /*caller*/) {
@@ -121,17 +126,17 @@ Reply answer_guest_files(Context& context, const Message& request, Channel& /*ca
     return reply;
 }
 
-Error bring_guests(Context& context, Message& journal, std::ostream& out) {
+Result<void> bring_guests(Context& context, Message& journal, std::ostream& out) {
     const TreeResult saved = saved_tree(journal.text("backup"));
     if (!saved) {
-        return saved.error();
+        return std::unexpected{saved.error()};
     }
     auto lock = ClusterLock::take(
         {mount_of(context), "file-storage_cfg", context.lock_path + ".storage", context.var_lib},
         context.err, kFileLockTimeout);
     const TreeResult current = lock ? running_tree(context) : std::unexpected{lock.error()};
     if (!current) {
-        return current.error();
+        return std::unexpected{current.error()};
     }
     const std::string node = journal.text("name");
     const guests::Files own = files_of(saved->tree());
@@ -140,27 +145,27 @@ Error bring_guests(Context& context, Message& journal, std::ostream& out) {
     const guests::Files compared =
         guests::compared_part(cluster, guests::paths_to_compare(own, node));
     const guests::Plan plan = plan_on_host(context, {own, compared, node}, arrived);
-    Error problems = problems_under("Not all guests can be taken along now:", plan.problems);
+    auto complete = unless_problems("Not all guests can be taken along now:", plan.problems);
     // A node that has guests in the cluster must stay in it.
-    if (problems && !journal.has("guests_begun") && guests::guests_in(cluster, node).empty()) {
-        return problems;
+    if (!complete && !journal.has("guests_begun") && guests::guests_in(cluster, node).empty()) {
+        return complete;
     }
     if (plan.files_fit) {
         arrived.guests.insert(plan.present.begin(), plan.present.end());
     }
     GuestTransfer transfer(context, journal, saved->tree(), arrived.guests);
     journal.set("guests_begun", "1");
-    Error error = transfer.save_journal();
+    auto done = transfer.save_journal();
     report_departed(journal, cluster, out);
-    error = error ? error : put_shared_files(transfer, plan.files, std::move(*lock));
-    if (!error && plan.files_fit && plan.merges_used_ids) {
-        error = put_used_ids(context, transfer, own);
+    done = done ? put_shared_files(transfer, plan.files, std::move(*lock)) : done;
+    if (done && plan.files_fit && plan.merges_used_ids) {
+        done = put_used_ids(context, transfer, own);
     }
-    if (!error && plan.files_fit) {
+    if (done && plan.files_fit) {
         journal.set("files_arrived", "1");  // it is saved before the first guest arrives
-        error = transfer.put_guests(plan.guests, own);
+        done = transfer.put_guests(plan.guests, own);
     }
-    return error ? error : problems;
+    return done ? complete : done;
 }
 
 }  // namespace pvecm::membership

@@ -1,13 +1,10 @@
 #include "pvecm/membership/local_state.h"
 
-#include <cerrno>
 #include <ctime>
-#include <span>
 #include <system_error>
 #include <unistd.h>
 #include <utility>
 
-#include "pvecm/new_file.h"
 #include "totem/host/durable_file.h"
 #include "totem/host/example_config.h"
 #include "totem/process/read_file.h"
@@ -15,39 +12,15 @@
 namespace pvecm::membership {
 
 namespace fs = std::filesystem;
+using totem::host::copy_durably;
+using totem::host::remove_durably;
+using totem::host::rename_durably;
 
 namespace {
 
 bool is_present(const fs::path& path) {
     std::error_code ignored;
     return fs::exists(path, ignored);
-}
-
-Error path_error(const std::string& verb, const fs::path& path, std::error_code error) {
-    return error ? Error{"cannot " + verb + " '" + path.string() + "' - " + error.message()}
-                 : std::nullopt;
-}
-
-Error sync_path(const fs::path& path) {
-    return path_error("sync", path, {totem::host::sync_path(path), std::generic_category()});
-}
-
-Error remove_durably(const fs::path& path) {
-    std::error_code error;
-    return fs::remove(path, error) ? sync_path(path.parent_path())
-                                   : path_error("remove", path, error);
-}
-
-// Does nothing if `from` is absent.
-Error copy_durably(const fs::path& from, const fs::path& to) {
-    if (!is_present(from)) {
-        return std::nullopt;
-    }
-    std::error_code error;
-    fs::create_directories(to.parent_path(), error);
-    fs::copy_file(from, to, error);
-    Error failure = error ? path_error("write", to, error) : sync_path(to);
-    return failure ? failure : sync_path(to.parent_path());
 }
 
 }  // namespace
@@ -95,9 +68,9 @@ std::vector<LocalState::Item> LocalState::everything(const fs::path& ring_state)
     return items;
 }
 
-Error LocalState::back_up(const fs::path& backup) const {
+Result<void> LocalState::back_up(const fs::path& backup) const {
     if (is_present(backup)) {
-        return std::nullopt;
+        return {};
     }
     const fs::path partial = backup.parent_path() / "partial";
     std::error_code error;
@@ -106,82 +79,84 @@ Error LocalState::back_up(const fs::path& backup) const {
     if (!error) {
         fs::permissions(partial, fs::perms::owner_all, error);
     }
-    Error failure = path_error("create", partial, error);
+    auto done =
+        error ? std::unexpected{"cannot create '" + partial.string() + "' - " + error.message()}
+              : Result<void>{};
     for (const Item& item : everything(ring_directory_)) {
-        failure = failure ? failure : copy_durably(item.path, partial / item.in_backup);
+        done = done ? copy_durably(item.path, partial / item.in_backup) : done;
     }
-    failure = failure ? failure : rename_durably(partial, backup);
-    if (!failure) {
-        return std::nullopt;
+    done = done ? rename_durably(partial, backup) : done;
+    if (done) {
+        return {};
     }
     fs::remove_all(partial, error);
-    return "cannot backup old database: " + *failure;
+    return std::unexpected{"cannot backup old database: " + done.error()};
 }
 
-Error LocalState::restore(const fs::path& backup) const {
+Result<void> LocalState::restore(const fs::path& backup) const {
     if (!is_present(backup)) {
-        return std::nullopt;
+        return {};
     }
-    Error error = remove_configuration();
-    error = error ? error : remove_database();
+    auto done = remove_configuration();
+    done = done ? remove_database() : done;
     for (const Item& item : everything(backup / "corosync")) {
-        error = error ? error : copy_durably(backup / item.in_backup, item.path);
+        done = done ? copy_durably(backup / item.in_backup, item.path) : done;
     }
-    return error;
+    return done;
 }
 
-Error LocalState::restore_missing_configuration(const fs::path& backup) const {
-    Error error;
+Result<void> LocalState::restore_missing_configuration(const fs::path& backup) const {
+    Result<void> done;
     for (const Item& item : configuration(backup / "corosync")) {
-        error = error || is_present(item.path) ? error
-                                               : copy_durably(backup / item.in_backup, item.path);
+        done = !done || is_present(item.path) ? done
+                                              : copy_durably(backup / item.in_backup, item.path);
     }
-    return error;
+    return done;
 }
 
 bool LocalState::has_database() const { return is_present(files_directory_ / "cfs.db"); }
 
-Error LocalState::remove_database() const {
-    Error error;
+Result<void> LocalState::remove_database() const {
+    Result<void> done;
     for (const char* name : {"cfs.db.mark", "cfs.db-wal", "cfs.db-shm", "cfs.db"}) {
-        error = error ? error : remove_durably(files_directory_ / name);
+        done = done ? remove_durably(files_directory_ / name) : done;
     }
-    return error;
+    return done;
 }
 
-Error LocalState::remove_configuration() const {
-    Error error;
+Result<void> LocalState::remove_configuration() const {
+    Result<void> done;
     for (const Item& item : configuration(ring_directory_)) {
-        error = error ? error : remove_durably(item.path);
+        done = done ? remove_durably(item.path) : done;
     }
-    return error;
+    return done;
 }
 
-Error stop_daemons(Context& context) {
-    const Error error = context.daemons.stop(Daemon::kFiles);
-    return error ? error : context.daemons.stop(Daemon::kRing);
+Result<void> stop_daemons(Context& context) {
+    const auto done = context.daemons.stop(Daemon::kFiles);
+    return done ? context.daemons.stop(Daemon::kRing) : done;
 }
 
-Error start_daemons(Context& context) {
-    Error error;
+Result<void> start_daemons(Context& context) {
+    Result<void> done;
     for (const Daemon daemon : {Daemon::kRing, Daemon::kFiles}) {
         // In this order: systemd loses track of a running unit when enabling gives it an alias.
-        error = error ? error : context.daemons.set_enabled(daemon, true);
-        error = error ? error : context.daemons.start(daemon);
+        done = done ? context.daemons.set_enabled(daemon, true) : done;
+        done = done ? context.daemons.start(daemon) : done;
     }
-    return error;
+    return done;
 }
 
-Error with_files_mounted(Context& context, const std::function<void()>& read) {
+Result<void> with_files_mounted(Context& context, const std::function<void()>& read) {
     if (context.daemons.is_running(Daemon::kFiles)) {
         read();
-        return std::nullopt;
+        return {};
     }
     if (!LocalState(context, context.key_path).has_database()) {
-        return std::nullopt;
+        return {};
     }
-    if (Error error = context.daemons.start(Daemon::kLocalFiles)) {
-        return error;
+    if (auto done = context.daemons.start(Daemon::kLocalFiles); !done) {
+        return done;
     }
     read();
     return context.daemons.stop(Daemon::kLocalFiles);
@@ -191,19 +166,6 @@ bool has_shared_config(const Context& context) {
     const auto text = totem::process::read_file(context.shared_config_path);
     return is_present(context.shared_config_path) &&
            !(text && totem::host::is_example_config(*text));
-}
-
-Error rename_durably(const fs::path& from, const fs::path& to) {
-    std::error_code error;
-    fs::rename(from, to, error);
-    return error ? path_error("rename", from, error) : sync_path(to.parent_path());
-}
-
-Error overwrite_file(const std::string& path, unsigned mode, const std::string& text) {
-    const std::string temporary = path + ".pvecm-new";
-    remove_file(temporary);
-    const Error error = create_file(temporary, mode, std::as_bytes(std::span(text)));
-    return error ? error : rename_durably(temporary, path);
 }
 
 }  // namespace pvecm::membership

@@ -24,16 +24,17 @@ class LocalState {
     // An unused name such as ".../backup/before-join-1767225600".
     [[nodiscard]] std::filesystem::path new_backup_path(const std::string& reason) const;
     // Does nothing if the backup exists.
-    [[nodiscard]] Error back_up(const std::filesystem::path& backup) const;
+    [[nodiscard]] Result<void> back_up(const std::filesystem::path& backup) const;
     // Replaces the present state. Does nothing if the backup does not exist.
-    [[nodiscard]] Error restore(const std::filesystem::path& backup) const;
+    [[nodiscard]] Result<void> restore(const std::filesystem::path& backup) const;
     // Leaves the database and all present files as they are.
-    [[nodiscard]] Error restore_missing_configuration(const std::filesystem::path& backup) const;
+    [[nodiscard]] Result<void> restore_missing_configuration(
+        const std::filesystem::path& backup) const;
 
     [[nodiscard]] bool has_database() const;
-    [[nodiscard]] Error remove_database() const;
+    [[nodiscard]] Result<void> remove_database() const;
     // Everything but the database. corosync.conf goes last.
-    [[nodiscard]] Error remove_configuration() const;
+    [[nodiscard]] Result<void> remove_configuration() const;
 
   private:
     struct Item {
@@ -50,21 +51,14 @@ class LocalState {
     std::filesystem::path files_directory_;
 };
 
-[[nodiscard]] Error stop_daemons(Context& context);
+[[nodiscard]] Result<void> stop_daemons(Context& context);
 // Starts totemd and cfsd, now and at boot.
-[[nodiscard]] Error start_daemons(Context& context);
+[[nodiscard]] Result<void> start_daemons(Context& context);
 // Calls `read` while this node's files are mounted. If cfsd is stopped, it runs in local mode for
 // that time. Without a database there are no files, and no call.
-[[nodiscard]] Error with_files_mounted(Context& context, const std::function<void()>& read);
+[[nodiscard]] Result<void> with_files_mounted(Context& context, const std::function<void()>& read);
 
 // Whether /etc/pve has a corosync.conf other than Debian's example.
 [[nodiscard]] bool has_shared_config(const Context& context);
-
-// Atomic and durable. Makes missing directories.
-[[nodiscard]] Error overwrite_file(const std::string& path, unsigned mode, const std::string& text);
-
-// Renames, and syncs the directory.
-[[nodiscard]] Error rename_durably(const std::filesystem::path& from,
-                                   const std::filesystem::path& to);
 
 }  // namespace pvecm::membership

@@ -14,11 +14,11 @@ namespace pvecm::membership {
 
 namespace fs = std::filesystem;
 
-int exit_status(Context& context, const Error& error) {
-    if (error) {
-        context.err << printable_lines(*error) << '\n';
+int exit_status(Context& context, const Result<void>& done) {
+    if (!done) {
+        context.err << printable_lines(done.error()) << '\n';
     }
-    return error ? kFailed : kDone;
+    return done ? kDone : kFailed;
 }
 
 std::string local_node_name(Context& context) {
@@ -26,15 +26,16 @@ std::string local_node_name(Context& context) {
     return host_name.substr(0, host_name.find('.'));
 }
 
-Error check_host_name(Context& context) {
+Result<void> check_host_name(Context& context) {
     if (is_node_name(local_node_name(context))) {
-        return std::nullopt;
+        return {};
     }
-    return "the host name '" + context.host.host_name() +
-           "' is not a valid node name: use only letters, digits and inner hyphens";
+    return std::unexpected{
+        "the host name '" + context.host.host_name() +
+        "' is not a valid node name: use only letters, digits and inner hyphens"};
 }
 
-Error check_not_renamed(Context& context, const View& view) {
+Result<void> check_not_renamed(Context& context, const View& view) {
     const std::string host = local_node_name(context);
     std::string listed;
     for (const ListedNode& node : view.listed) {
@@ -42,21 +43,22 @@ Error check_not_renamed(Context& context, const View& view) {
     }
     const auto stored = totemctl::health::read_stored_names(context.root);
     if (!stored.staged.empty()) {
-        return "the rename of this node has not finished. Unless it is still running, run: "
-               "pvecm rename " +
-               totem::shell_word(stored.staged);
+        return std::unexpected{
+            "the rename of this node has not finished. Unless it is still running, run: "
+            "pvecm rename " +
+            totem::shell_word(stored.staged)};
     }
     std::error_code ignored;
     if (!is_node_name(listed) || listed == host ||
         !fs::exists(node_directory(context, listed), ignored)) {
-        return std::nullopt;
+        return {};
     }
-    return "this host is named '" + host + "', but the cluster knows it as '" + listed +
-           "', and its files are in " + node_directory(context, listed).string() +
-           (stored.at_boot == listed
-                ? ". It gets that name at its next boot, so reboot it"
-                : ". Change the host name back, or keep it with: pvecm rename " +
-                      totem::shell_word(host));
+    return std::unexpected{
+        "this host is named '" + host + "', but the cluster knows it as '" + listed +
+        "', and its files are in " + node_directory(context, listed).string() +
+        (stored.at_boot == listed ? ". It gets that name at its next boot, so reboot it"
+                                  : ". Change the host name back, or keep it with: pvecm rename " +
+                                        totem::shell_word(host))};
 }
 
 fs::path mount_of(const Context& context) {
@@ -67,7 +69,7 @@ fs::path node_directory(const Context& context, const std::string& name) {
     return mount_of(context) / "nodes" / name;
 }
 
-Error make_node_directory(const Context& context, const std::string& name) {
+Result<void> make_node_directory(const Context& context, const std::string& name) {
     std::vector<fs::path> paths{mount_of(context) / "priv/lock"};
     for (const char* each : kNodeSubdirectories) {
         paths.push_back(node_directory(context, name) / each);
@@ -76,10 +78,11 @@ Error make_node_directory(const Context& context, const std::string& name) {
         std::error_code error;
         fs::create_directories(path, error);
         if (error) {
-            return "cannot create directory '" + path.string() + "' - " + error.message();
+            return std::unexpected{"cannot create directory '" + path.string() + "' - " +
+                                   error.message()};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 std::size_t count_node_files(const Context& context, const std::string& name) {
@@ -92,15 +95,15 @@ std::size_t count_node_files(const Context& context, const std::string& name) {
     return count;
 }
 
-Error remove_node_directory(const Context& context, const std::string& name) {
+Result<void> remove_node_directory(const Context& context, const std::string& name) {
     const fs::path path = node_directory(context, name);
     std::error_code error;
     fs::remove_all(path, error);
-    return error ? Error{"cannot remove '" + path.string() + "' - " + error.message()}
-                 : std::nullopt;
+    return error ? std::unexpected{"cannot remove '" + path.string() + "' - " + error.message()}
+                 : Result<void>{};
 }
 
-Error wait_writable(const Context& context) {
+Result<void> wait_writable(const Context& context) {
     const Cfsd cfsd(context);
     FilesStatus status;
     const auto writable = [&] {
@@ -108,9 +111,9 @@ Error wait_writable(const Context& context) {
         return status.writable;
     };
     if (totem::process::wait_until(writable, std::chrono::seconds{60})) {
-        return std::nullopt;
+        return {};
     }
-    return cfsd.mount() + " did not become writable: " + status.reason_text;
+    return std::unexpected{cfsd.mount() + " did not become writable: " + status.reason_text};
 }
 
 }  // namespace pvecm::membership

@@ -56,27 +56,27 @@ std::string surplus_network(unsigned network) {
            " interface!";
 }
 
-Error check_networks(Host& host, const NodeConfig& model, const NewNode& node) {
+Result<void> check_networks(Host& host, const NodeConfig& model, const NewNode& node) {
     for (const auto& address : model.addresses) {
         if (!node.addresses.contains(address.link)) {
-            return missing_network(address.link);
+            return std::unexpected{missing_network(address.link)};
         }
     }
     for (const auto& [network, text] : node.addresses) {
-        if (std::ranges::count(model.addresses, network, &totem::config::RingAddress::link) == 0) {
-            return surplus_network(network);
+        if (!std::ranges::contains(model.addresses, network, &totem::config::RingAddress::link)) {
+            return std::unexpected{surplus_network(network)};
         }
         const auto found = addresses_of(host, text);
         if (found.empty() || found.front().is_loopback() || !found.front().is_host()) {
-            return "ring" + std::to_string(network) + ": cannot use '" + text +
-                   "': it is no address at which the cluster can reach a node";
+            return std::unexpected{"ring" + std::to_string(network) + ": cannot use '" + text +
+                                   "': it is no address at which the cluster can reach a node"};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 // Such networks fail together. A cluster that tells its networks apart by port may do so.
-Error check_own_addresses(Host& host, const NodeConfig& model, const NewNode& node) {
+Result<void> check_own_addresses(Host& host, const NodeConfig& model, const NewNode& node) {
     for (const auto& one : model.addresses) {
         const std::string& address = node.addresses.at(one.link);
         const auto same = std::ranges::find_if(model.addresses, [&](const auto& other) {
@@ -84,22 +84,22 @@ Error check_own_addresses(Host& host, const NodeConfig& model, const NewNode& no
                    same_address(host, address, node.addresses.at(other.link));
         });
         if (same != model.addresses.end()) {
-            return shared_address_error(one.link, same->link, address);
+            return std::unexpected{shared_address_error(one.link, same->link, address)};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
-Error check_distinct(Host& host, const NodeConfig& other, const NewNode& node) {
+Result<void> check_distinct(Host& host, const NodeConfig& other, const NewNode& node) {
     for (const auto& mine : node.addresses) {
         if (std::ranges::any_of(other.addresses, [&](const auto& theirs) {
                 return same_address(host, mine.second, theirs.text);
             })) {
-            return "corosync: address '" + mine.second + "' already defined by node '" +
-                   name_in_list(other) + '\'';
+            return std::unexpected{"corosync: address '" + mine.second +
+                                   "' already defined by node '" + name_in_list(other) + '\''};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 bool same_entry(Host& host, const NodeConfig& listed, const NewNode& node) {
@@ -151,14 +151,14 @@ std::uint32_t id_of(Host& host, const ClusterConfig& config, const NodeConfig& n
     return v4 == found.end() ? 0 : v4->v4_value() & mask;
 }
 
-totem::Result<Placement> place_node(Host& host, const ClusterConfig& config, const NewNode& node,
-                                    bool accept_listed) {
+Result<Placement> place_node(Host& host, const ClusterConfig& config, const NewNode& node,
+                             bool accept_listed) {
     if (config.nodes.empty() || config.nodes_are_members) {
         return std::unexpected<std::string>{
             "the cluster's corosync.conf has no nodelist: add one first"};
     }
-    Error error = check_networks(host, config.nodes.front(), node);
-    error = error ? error : check_own_addresses(host, config.nodes.front(), node);
+    auto done = check_networks(host, config.nodes.front(), node);
+    done = done ? check_own_addresses(host, config.nodes.front(), node) : done;
     const NodeConfig* listed = nullptr;
     std::map<std::uint32_t, std::string> taken;
     for (const NodeConfig& other : config.nodes) {
@@ -166,15 +166,16 @@ totem::Result<Placement> place_node(Host& host, const ClusterConfig& config, con
             listed = &other;
             continue;
         }
-        error = error ? error : check_distinct(host, other, node);
+        done = done ? check_distinct(host, other, node) : done;
         taken.emplace(id_of(host, config, other), name_in_list(other));
     }
-    if (!error && node.id && taken.contains(*node.id)) {
-        error = "nodeid " + std::to_string(*node.id) + " is already used by node '" +
-                taken.at(*node.id) + "'. Without -nodeid, the lowest free id is used";
+    if (done && node.id && taken.contains(*node.id)) {
+        done =
+            std::unexpected{"nodeid " + std::to_string(*node.id) + " is already used by node '" +
+                            taken.at(*node.id) + "'. Without -nodeid, the lowest free id is used"};
     }
-    if (error) {
-        return std::unexpected{*error};
+    if (!done) {
+        return std::unexpected{done.error()};
     }
     if (listed == nullptr) {
         std::uint32_t lowest = 1;

@@ -13,7 +13,6 @@
 
 namespace pvecm::membership {
 
-using totem::Result;
 using totem::config::NodeConfig;
 
 namespace {
@@ -33,13 +32,13 @@ void end_removed_members(Context& context) {
         if (stays || running.id == view->self || !is_member(*view, id)) {
             continue;
         }
-        if (const auto error = context.cluster.kill_node(running.id)) {
-            context.err << error->text << '\n';
+        if (const auto done = context.cluster.kill_node(running.id); !done) {
+            context.err << done.error().text << '\n';
         }
     }
 }
 
-Error wait_for_rest(Context& context, std::uint32_t removed) {
+Result<void> wait_for_rest(Context& context, std::uint32_t removed) {
     std::optional<View> view;
     bool reloaded = false;
     const auto settled = [&] {
@@ -50,24 +49,24 @@ Error wait_for_rest(Context& context, std::uint32_t removed) {
         }
         // The votes of a node that was still a member at the reload stay expected until the next.
         if (!reloaded && view->sums.highest_expected > view->configured_votes) {
-            reloaded = !context.cluster.reload();
+            reloaded = context.cluster.reload().has_value();
         }
         return view->sums.highest_expected <= view->configured_votes;
     };
     static_cast<void>(totem::process::wait_until(settled, std::chrono::seconds{15}));
     if (view && !view->quorate) {
         context.err << "the node is removed, but the cluster has no quorum: see pvecm status\n";
-        return std::nullopt;
+        return {};
     }
     return wait_writable(context);
 }
 
-Error unlist_node(Context& context, const Removal& removal) {
+Result<void> unlist_node(Context& context, const Removal& removal) {
     StagedChange change{context, removal_subject(removal.given)};
     auto draft = ConfigChange::begin(context);
     const auto view = draft ? view_of_cluster(context) : std::unexpected{draft.error()};
     if (!view) {
-        return view.error();
+        return std::unexpected{view.error()};
     }
     const NodeConfig* node = find_node(draft->config(), removal.node);
     const std::string name = node != nullptr && !node->name.empty() ? node->name : removal.node;
@@ -83,18 +82,16 @@ Error unlist_node(Context& context, const Removal& removal) {
     } else {
         end_removed_members(context);
     }
-    if (Error error = change.plan(*draft, std::move(options))) {
-        return error;
+    auto done = change.plan(*draft, std::move(options));
+    done = done ? change.run() : done;
+    done = !done || totem::NodeId{id} == view->self ? done : wait_for_rest(context, id);
+    if (done && removal.remove_directory && is_node_name(name)) {
+        done = remove_node_directory(context, name);
     }
-    Error error = change.run();
-    error = error || totem::NodeId{id} == view->self ? error : wait_for_rest(context, id);
-    if (!error && removal.remove_directory && is_node_name(name)) {
-        error = remove_node_directory(context, name);
-    }
-    if (!error) {
+    if (done) {
         change.finish();
     }
-    return error;
+    return done;
 }
 
 }  // namespace
@@ -118,7 +115,7 @@ Result<View> view_of_cluster(Context& context) {
 }
 
 bool is_member(const View& view, std::uint32_t id) {
-    return std::ranges::count(view.members, totem::NodeId{id}, &Member::id) != 0;
+    return std::ranges::contains(view.members, totem::NodeId{id}, &Member::id);
 }
 
 Result<ConfigFile> parse_config(std::string text) {
@@ -145,15 +142,15 @@ bool only_missing_node(const View& view, std::uint32_t id) {
 
 std::string removal_subject(const std::string& node) { return "delnode " + node; }
 
-Error remove_node(Context& context, const Removal& removal) {
+Result<void> remove_node(Context& context, const Removal& removal) {
     const auto file = read_shared_config(context);
     const NodeConfig* node = file ? find_node(file->config, removal.node) : nullptr;
-    Error error;
+    Result<void> done;
     if (node != nullptr) {
-        error = hand_over_votes(context, totem::NodeId{id_of(context.host, file->config, *node)});
+        done = hand_over_votes(context, totem::NodeId{id_of(context.host, file->config, *node)});
     }
-    error = error ? error : unlist_node(context, removal);
-    return error ? error : fit_keeper_votes(context, context.out);
+    done = done ? unlist_node(context, removal) : done;
+    return done ? fit_keeper_votes(context, context.out) : done;
 }
 
 }  // namespace pvecm::membership

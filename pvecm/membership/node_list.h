@@ -12,16 +12,16 @@ namespace pvecm::membership {
 
 [[nodiscard]] std::string not_in_cluster_text(const Context& context);
 // The ring daemon's view; an error if this node is in no cluster.
-[[nodiscard]] totem::Result<View> view_of_cluster(Context& context);
+[[nodiscard]] Result<View> view_of_cluster(Context& context);
 [[nodiscard]] bool is_member(const View& view, std::uint32_t id);
 
 struct ConfigFile {
     std::string text;
     totem::config::ClusterConfig config;
 };
-[[nodiscard]] totem::Result<ConfigFile> parse_config(std::string text);
+[[nodiscard]] Result<ConfigFile> parse_config(std::string text);
 // The cluster's corosync.conf, read without a lock.
-[[nodiscard]] totem::Result<ConfigFile> read_shared_config(const Context& context);
+[[nodiscard]] Result<ConfigFile> read_shared_config(const Context& context);
 
 struct Removal {
     std::string node;  // a name or an address
@@ -39,6 +39,6 @@ struct Removal {
 
 // Takes the node off the list, ends its ring daemon if it is another node's, and waits until the
 // rest has reloaded. A node that is not listed is no error, so an interrupted call can be repeated.
-[[nodiscard]] Error remove_node(Context& context, const Removal& removal);
+[[nodiscard]] Result<void> remove_node(Context& context, const Removal& removal);
 
 }  // namespace pvecm::membership

@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include "pvecm/config_change.h"
+#include "totem/core/text.h"
 
 namespace pvecm::membership {
 
@@ -28,31 +29,31 @@ bool OwnFiles::keeps_present_guests() const {
     return journal_.has("keep_guests") || (!journal_.has("installed") && !journal_.has("replaced"));
 }
 
-Error OwnFiles::check() const {
+Result<void> OwnFiles::check() const {
     const TreeResult saved = saved_tree(journal_.text("backup"));
     const TreeResult present = running_tree(context_);
     // Without them, restore() finds such a guest later.
     if (!saved || !present || !keeps_present_guests() || is_own(present->tree(), saved->tree())) {
-        return std::nullopt;
+        return {};
     }
     const std::string node = journal_.text("name");
     const guests::Files now = files_of(present->tree());
     const guests::Files before = files_of(saved->tree());
     const guests::Arrived arrived = arrivals_of(journal_, {before, now, node}, false);
-    return problems_under(kCannotReturn,
-                          guests::plan_return({now, before, node}, arrived).problems);
+    return unless_problems(kCannotReturn,
+                           guests::plan_return({now, before, node}, arrived).problems);
 }
 
-totem::Result<bool> OwnFiles::set_aside(const std::string& reason) {
+Result<bool> OwnFiles::set_aside(const std::string& reason) {
     const std::string copy = state_.new_backup_path(reason);
-    const Error backlog_error = context_.daemons.store_backlog();
-    if (const Error error = state_.back_up(copy)) {
-        return std::unexpected{*error};
+    const auto stored = context_.daemons.store_backlog();
+    if (const auto done = state_.back_up(copy); !done) {
+        return std::unexpected{done.error()};
     }
     const TreeResult saved = saved_tree(journal_.text("backup"));
     const TreeResult present = saved_tree(copy);  // an interrupted restore leaves a broken one
-    if (!saved || (present && backlog_error)) {
-        return std::unexpected{saved ? *backlog_error : saved.error()};
+    if (!saved || (present && !stored)) {
+        return std::unexpected{saved ? stored.error() : saved.error()};
     }
     if (std::error_code ignored; present && is_own(present->tree(), saved->tree())) {
         std::filesystem::remove_all(copy, ignored);
@@ -72,11 +73,11 @@ totem::Result<bool> OwnFiles::set_aside(const std::string& reason) {
     return false;
 }
 
-Error OwnFiles::replace_state(const std::string& reason) {
+Result<void> OwnFiles::replace_state(const std::string& reason) {
     const std::string backup = journal_.text("backup");
     const auto own = !reason.empty() && state_.has_database() ? set_aside(reason) : false;
     if (!own || *own) {
-        return own ? state_.restore_missing_configuration(backup) : own.error();
+        return own ? state_.restore_missing_configuration(backup) : std::unexpected{own.error()};
     }
     // Without the cluster's files, nothing shows what has become of the guests that had arrived.
     if (!journal_.has("interim")) {
@@ -88,19 +89,19 @@ Error OwnFiles::replace_state(const std::string& reason) {
         journal_.set("replaced", "1");
     }
     steps_ << "restoring this node's files from '" << backup << "'\n" << std::flush;
-    Error error = save_join_journal(context_, journal_);
-    error = error ? error : state_.restore(backup);
-    if (error) {
-        return error;
+    auto done = save_join_journal(context_, journal_);
+    done = done ? state_.restore(backup) : done;
+    if (!done) {
+        return done;
     }
     journal_.erase("replaced");
     return save_join_journal(context_, journal_);
 }
 
-Error OwnFiles::remove_arrived_guests() {
+Result<void> OwnFiles::remove_arrived_guests() {
     const TreeResult saved = saved_tree(journal_.text("backup"));
     if (!saved) {
-        return saved.error();
+        return std::unexpected{saved.error()};
     }
     const guests::Files before = files_of(saved->tree());
     guests::Lines paths;
@@ -114,7 +115,7 @@ Error OwnFiles::remove_arrived_guests() {
         const auto text = read_text(mount_of(context_) / path);
         if (std::error_code error; text && *text == guests::text_of(before, path) &&
                                    !std::filesystem::remove(mount_of(context_) / path, error)) {
-            return "cannot remove " + path + ": " + error.message();
+            return std::unexpected{"cannot remove " + path + ": " + error.message()};
         }
     }
     set_arrived(journal_, {});
@@ -122,11 +123,11 @@ Error OwnFiles::remove_arrived_guests() {
     return save_join_journal(context_, journal_);
 }
 
-Error OwnFiles::add_guests_of(const std::string& interim) {
+Result<void> OwnFiles::add_guests_of(const std::string& interim) {
     const TreeResult saved = saved_tree(interim);
     const TreeResult present = saved ? running_tree(context_) : std::unexpected{saved.error()};
     if (!present) {
-        return present.error();
+        return std::unexpected{present.error()};
     }
     const guests::Files own = files_of(saved->tree());
     const guests::Files now = files_of(present->tree());
@@ -134,49 +135,47 @@ Error OwnFiles::add_guests_of(const std::string& interim) {
     const guests::Arrived arrived = arrivals_of(journal_, sides, true);
     const guests::Plan plan = guests::plan_return(sides, arrived);
     GuestTransfer transfer(context_, journal_, saved->tree(), arrived.guests);
-    Error error = transfer.save_journal();
+    auto done = transfer.save_journal();
     for (const auto& [path, text] : plan.files) {
-        error = error ? error : transfer.put_file(path, text);
+        done = done ? transfer.put_file(path, text) : done;
     }
-    error = error ? error : transfer.put_guests(plan.guests, own);
-    if (!error && !plan.guests.empty()) {
-        guests::Lines ids;
-        std::ranges::transform(plan.guests, std::back_inserter(ids), &guests::Guest::id);
+    done = done ? transfer.put_guests(plan.guests, own) : done;
+    if (done && !plan.guests.empty()) {
         steps_ << "keeping these guests as they were in '" << interim
-               << "': " << guests::joined(ids) << '\n'
+               << "': " << totem::joined(plan.guests, ", ", &guests::Guest::id) << '\n'
                << std::flush;
     }
-    return error ? error : problems_under(kCannotReturn, plan.problems);
+    return done ? unless_problems(kCannotReturn, plan.problems) : done;
 }
 
-Error OwnFiles::restore(const std::string& reason) {
-    Error error = reason.empty() ? std::nullopt : check();
-    error = error ? error : stop_daemons(context_);
+Result<void> OwnFiles::restore(const std::string& reason) {
+    auto done = reason.empty() ? Result<void>{} : check();
+    done = done ? stop_daemons(context_) : done;
     if (std::error_code ignored;
-        !error && std::filesystem::exists(journal_.text("backup"), ignored)) {
-        error = replace_state(reason);
+        done && std::filesystem::exists(journal_.text("backup"), ignored)) {
+        done = replace_state(reason);
     }
     const guests::Lines interims = guests::split(journal_.text("interim"), "\n");
-    if (!error && journal_.text("ring_ran") == "1") {
-        error = context_.daemons.start(Daemon::kRing);
+    if (done && journal_.text("ring_ran") == "1") {
+        done = context_.daemons.start(Daemon::kRing);
     }
-    if (!error && (journal_.text("files_ran") == "1" || !interims.empty())) {
-        error = context_.daemons.start(Daemon::kFiles);
+    if (done && (journal_.text("files_ran") == "1" || !interims.empty())) {
+        done = context_.daemons.start(Daemon::kFiles);
     }
-    if (!error && !interims.empty()) {
-        error = wait_writable(context_);
-        error = error || !journal_.has("guests_begun") ? error : remove_arrived_guests();
+    if (done && !interims.empty()) {
+        done = wait_writable(context_);
+        done = !done || !journal_.has("guests_begun") ? done : remove_arrived_guests();
     }
     for (const std::string& interim : interims) {
-        error = error ? error : add_guests_of(interim);
+        done = done ? add_guests_of(interim) : done;
     }
-    if (error) {
-        return error;
+    if (!done) {
+        return done;
     }
     for (const char* field : {"guests_begun", "files_arrived", "arrived", "arriving", "interim"}) {
         journal_.erase(field);
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace pvecm::membership

@@ -20,19 +20,19 @@ class OwnFiles {
         : context_(context), journal_(journal), state_(std::move(state)), steps_(steps) {}
 
     // An error if a guest that the running cfsd has shares its id with one that would come back.
-    [[nodiscard]] Error check() const;
+    [[nodiscard]] Result<void> check() const;
     // First copies the present state to a backup with `reason` in its name. Without a reason, the
     // caller knows that the present state holds nothing new. Starts the daemons that ran before.
-    [[nodiscard]] Error restore(const std::string& reason);
+    [[nodiscard]] Result<void> restore(const std::string& reason);
 
   private:
     [[nodiscard]] bool is_own(const cfs::TreeView& present, const cfs::TreeView& saved) const;
     [[nodiscard]] bool keeps_present_guests() const;
     // Whether the present database is still the node's own, and needs no copy.
-    [[nodiscard]] totem::Result<bool> set_aside(const std::string& reason);
-    [[nodiscard]] Error replace_state(const std::string& reason);
-    [[nodiscard]] Error remove_arrived_guests();
-    [[nodiscard]] Error add_guests_of(const std::string& interim);
+    [[nodiscard]] Result<bool> set_aside(const std::string& reason);
+    [[nodiscard]] Result<void> replace_state(const std::string& reason);
+    [[nodiscard]] Result<void> remove_arrived_guests();
+    [[nodiscard]] Result<void> add_guests_of(const std::string& interim);
 
     Context& context_;
     Message& journal_;

@@ -2,7 +2,6 @@
 
 #include <chrono>
 #include <limits>
-#include <optional>
 #include <ostream>
 #include <utility>
 
@@ -15,8 +14,6 @@
 #include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
-
-using totem::Result;
 
 namespace {
 
@@ -49,10 +46,10 @@ Result<NewNode> node_of_request(const Message& request) {
 }
 
 // It takes the cluster's lock itself, and so precedes the Admission.
-Error make_room_for(Context& context, const NewNode& node) {
+Result<void> make_room_for(Context& context, const NewNode& node) {
     const auto file = read_shared_config(context);
     const bool is_new = file && place_node(context.host, file->config, node, false);
-    return is_new ? make_room_for_votes(context, node.votes.value_or(1)) : std::nullopt;
+    return is_new ? make_room_for_votes(context, node.votes.value_or(1)) : Result<void>{};
 }
 
 // One node's admission. Nothing is written before commit().
@@ -76,17 +73,17 @@ class Admission {
         context_.err << ignored_priorities(file->config, node_);
         placement_ = *placement;
         text_ = file->text;
-        Error error = placement_.listed ? std::nullopt : plan();
+        auto done = placement_.listed ? Result<void>{} : plan();
         // A listed node changes nothing, and the cluster may need its vote.
         if (placement_.listed && if_listed != IfListed::kResume &&
             !only_missing_node(*view, placement_.id)) {
-            error = change_.lock_error();
+            done = change_.locked();
         }
-        if (!error && placement_.listed && if_listed == IfListed::kAcceptIfOffline) {
-            error = check_offline();
+        if (done && placement_.listed && if_listed == IfListed::kAcceptIfOffline) {
+            done = check_offline();
         }
-        if (error) {
-            return std::unexpected{*error};
+        if (!done) {
+            return std::unexpected{done.error()};
         }
         Message offer{{"config", text_},
                       {"nodeid", std::to_string(placement_.id)},
@@ -124,8 +121,8 @@ class Admission {
         if (!key) {
             return std::unexpected{key.error()};
         }
-        if (const Error error = placement_.listed ? wait_until_listed() : change_.run()) {
-            return std::unexpected{*error};
+        if (const auto done = placement_.listed ? wait_until_listed() : change_.run(); !done) {
+            return std::unexpected{done.error()};
         }
         if (change_.written()) {
             text_ = change_.written()->text;
@@ -148,16 +145,16 @@ class Admission {
     void finish() { change_.finish(); }
 
   private:
-    Error plan() {
+    Result<void> plan() {
         auto draft = ConfigChange::begin(context_);
         if (!draft || draft->text() != text_) {
-            return draft ? "corosync.conf was changed meanwhile: repeat the command"
-                         : draft.error();
+            return std::unexpected{draft ? "corosync.conf was changed meanwhile: repeat the command"
+                                         : draft.error()};
         }
         add_entry(draft->editor(), draft->config(), node_, placement_.id);
         const auto preview = draft->preview();
         if (!preview) {
-            return preview.error();
+            return std::unexpected{preview.error()};
         }
         text_ = preview->text;
         return change_.plan(*draft, {.request = {.joining = totem::NodeId{placement_.id}},
@@ -165,26 +162,27 @@ class Admission {
     }
 
     // After an interrupted join, the members may not run the file that lists the node yet.
-    Error wait_until_listed() {
+    Result<void> wait_until_listed() {
         auto draft = ConfigChange::begin(context_);
         if (!draft) {
-            return draft.error();
+            return std::unexpected{draft.error()};
         }
-        const Error error = change_.plan(
+        const auto done = change_.plan(
             *draft, {.request = {.written = true, .joining = totem::NodeId{placement_.id}}});
-        return error ? error : change_.run();
+        return done ? change_.run() : done;
     }
 
     // A node that has just been switched off is a member until the token times out.
-    Error check_offline() {
+    Result<void> check_offline() {
         const auto offline = [&] {
             const auto view = context_.cluster.look();
             return view && !is_member(*view, placement_.id);
         };
         if (totem::process::wait_until(offline, std::chrono::seconds{10})) {
-            return std::nullopt;
+            return {};
         }
-        return "can't add existing node '" + node_.name + "'\nIt is online in this cluster";
+        return std::unexpected{"can't add existing node '" + node_.name +
+                               "'\nIt is online in this cluster"};
     }
 
     Context& context_;
@@ -232,11 +230,7 @@ Result<totem::config::ResolvedConfig> resolve_here(Context& context, const std::
     if (verdict.resolved) {
         return std::move(*verdict.resolved);
     }
-    std::string lines;
-    for (const auto& problem : verdict.problems) {
-        lines += (lines.empty() ? "" : "\n") + to_string(problem);
-    }
-    return std::unexpected{lines};
+    return std::unexpected{problem_lines(verdict.problems)};
 }
 
 Reply answer_cluster_info(Context& context, const Message& /*request*/, Channel& /*caller*/) {
@@ -266,8 +260,8 @@ Reply answer_join(Context& context, const Message& request, Channel& caller) {
     if (!node) {
         return std::unexpected{node.error()};
     }
-    if (const Error error = make_room_for(context, *node)) {
-        return std::unexpected{*error};
+    if (const auto done = make_room_for(context, *node); !done) {
+        return std::unexpected{done.error()};
     }
     Admission admission(context, std::move(*node));
     const IfListed forced = request.has("force") ? IfListed::kAcceptIfOffline : IfListed::kRefuse;
@@ -275,7 +269,7 @@ Reply answer_join(Context& context, const Message& request, Channel& caller) {
     if (!reply) {
         return reply;
     }
-    while (!caller.send(reply ? *reply : Message{{"error", reply.error()}})) {
+    while (caller.send(reply ? *reply : Message{{"error", reply.error()}})) {
         const auto step = caller.receive(kJoinStepTimeout);
         const std::string name = step ? step->text("request") : "";
         if (name == "probe") {
@@ -298,36 +292,31 @@ Reply answer_withdraw(Context& context, const Message& request, Channel& /*calle
         return std::unexpected{node.error()};
     }
     const Removal removal{node->name, true, count_node_files(context, node->name) == 0};
-    if (const Error error = remove_node(context, removal)) {
-        return std::unexpected{*error};
-    }
-    return Message{};
+    return reply_of(remove_node(context, removal));
 }
 
-Error add_node(Context& context, const NewNode& node, bool force) {
+Result<void> add_node(Context& context, const NewNode& node, bool force) {
     using IfListed = Admission::IfListed;
-    if (Error error = make_room_for(context, node)) {
-        return error;
+    if (auto done = make_room_for(context, node); !done) {
+        return done;
     }
     Admission admission(context, node);
     admission.expect_late_start();
     if (const Reply reply = admission.prepare(force ? IfListed::kAccept : IfListed::kRefuse);
         !reply) {
-        return reply.error();
+        return std::unexpected{reply.error()};
     }
     if (admission.listed()) {
         context.out << "forcing overwrite of configured node '" << node.name << "'\n";
-        return std::nullopt;
+        return {};
     }
-    if (Error error = make_node_directory(context, node.name)) {
-        return error;
-    }
-    const Reply reply = admission.commit();
+    const auto made = make_node_directory(context, node.name);
+    const Reply reply = made ? admission.commit() : std::unexpected{made.error()};
     if (!reply) {
-        return reply.error();
+        return std::unexpected{reply.error()};
     }
     admission.finish();
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace pvecm::membership

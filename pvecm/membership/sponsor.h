@@ -25,8 +25,7 @@ namespace pvecm::membership {
 [[nodiscard]] Reply answer_withdraw(Context& context, const Message& request, Channel& caller);
 
 // `pvecm addnode`: a join without a joining node.
-[[nodiscard]] std::optional<std::string> add_node(Context& context, const NewNode& node,
-                                                  bool force);
+[[nodiscard]] Result<void> add_node(Context& context, const NewNode& node, bool force);
 
 // What both sides need.
 [[nodiscard]] Message to_message(const NewNode& node);
@@ -36,7 +35,7 @@ namespace pvecm::membership {
 [[nodiscard]] std::string key_path_of(const Context& context,
                                       const totem::config::ClusterConfig& config);
 // What totemd would run with on this host, or the problems that would keep it from starting.
-[[nodiscard]] totem::Result<totem::config::ResolvedConfig> resolve_here(Context& context,
-                                                                        const std::string& text);
+[[nodiscard]] Result<totem::config::ResolvedConfig> resolve_here(Context& context,
+                                                                 const std::string& text);
 
 }  // namespace pvecm::membership

@@ -7,8 +7,8 @@
 
 #include "pvecm/config_change.h"
 #include "pvecm/membership/local_state.h"
-#include "pvecm/new_file.h"
 #include "pvecm/remote/message.h"
+#include "totem/host/durable_file.h"
 
 namespace pvecm::offline {
 
@@ -36,7 +36,7 @@ std::vector<std::string> record_names(const std::string& directory) {
 
 }  // namespace
 
-totem::Result<std::optional<Journal>> Journal::load(const Context& context) {
+Result<std::optional<Journal>> Journal::load(const Context& context) {
     const std::string path = journal_path(context);
     std::error_code ignored;
     if (!std::filesystem::exists(path, ignored)) {
@@ -62,41 +62,42 @@ totem::Result<std::optional<Journal>> Journal::load(const Context& context) {
     return std::optional{std::move(journal)};
 }
 
-Error Journal::save(const Context& context) const {
+Result<void> Journal::save(const Context& context) const {
     Message stored{{"format", "1"},           {"run", run},       {"original", original},
                    {"found", found},          {"wanted", wanted}, {"cfsd", uses_cfsd ? "1" : "0"},
                    {"state", state_directory}};
     for (const auto& [name, content] : records) {
         stored.set(name, content);
     }
-    return membership::overwrite_file(journal_path(context), 0600, stored.encode());
+    return totem::host::overwrite_file(journal_path(context), 0600, stored.encode());
 }
 
-void Journal::remove(const Context& context) { remove_file(journal_path(context)); }
+void Journal::remove(const Context& context) { totem::host::remove_file(journal_path(context)); }
 
-Error Journal::read_records() {
+Result<void> Journal::read_records() {
     for (const std::string& name : record_names(state_directory)) {
         const auto content = read_text(state_directory + '/' + name);
         if (!content) {
-            return content.error();
+            return std::unexpected{content.error()};
         }
         records[name] = *content;
     }
-    return std::nullopt;
+    return {};
 }
 
-Error Journal::restore_records() const {
+Result<void> Journal::restore_records() const {
     for (const std::string& name : record_names(state_directory)) {
         if (!records.contains(name)) {
-            remove_file(state_directory + '/' + name);
+            totem::host::remove_file(state_directory + '/' + name);
         }
     }
     for (const auto& [name, content] : records) {
-        if (Error error = membership::overwrite_file(state_directory + '/' + name, 0644, content)) {
-            return error;
+        if (auto done = totem::host::overwrite_file(state_directory + '/' + name, 0644, content);
+            !done) {
+            return done;
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace pvecm::offline

@@ -7,7 +7,6 @@
 #include <string>
 
 #include "pvecm/command.h"
-#include "pvecm/error.h"
 
 namespace pvecm::offline {
 
@@ -23,8 +22,8 @@ struct Journal {
     std::map<std::string, std::string> records = {};
 
     // None if there is none.
-    [[nodiscard]] static totem::Result<std::optional<Journal>> load(const Context& context);
-    [[nodiscard]] Error save(const Context& context) const;
+    [[nodiscard]] static Result<std::optional<Journal>> load(const Context& context);
+    [[nodiscard]] Result<void> save(const Context& context) const;
     static void remove(const Context& context);
 
     // Whether its run was interrupted after it had replaced the host's file, and nothing has
@@ -33,8 +32,8 @@ struct Journal {
         return host != original && host != tree && (host == wanted || host == found);
     }
 
-    [[nodiscard]] Error read_records();
-    [[nodiscard]] Error restore_records() const;
+    [[nodiscard]] Result<void> read_records();
+    [[nodiscard]] Result<void> restore_records() const;
 };
 
 }  // namespace pvecm::offline

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <set>
 #include <sstream>
 #include <system_error>
@@ -14,6 +15,7 @@
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/offline/journal.h"
 #include "pvecm/system/run_program.h"
+#include "totem/core/text.h"
 
 namespace pvecm::offline {
 
@@ -42,35 +44,39 @@ bool may_have_ha_resources(const Context& context) {
            !tree_file(context, ".members");
 }
 
-Error check_nothing_fences(const Context& context) {
+Result<void> check_nothing_fences(const Context& context) {
     const std::set<std::string> programs = running_programs();
     for (const char* name : {"pacemakerd", "sbd", "dlm_controld"}) {
         if (programs.contains(name)) {
-            return std::string{name} + " runs, and would fence the nodes. Stop it on all of them";
+            return std::unexpected{std::string{name} +
+                                   " runs, and would fence the nodes. Stop it on all of them"};
         }
     }
     if (ha_is_armed(context)) {
-        return "HA runs, and would reboot the nodes. Run systemctl stop pve-ha-lrm on all nodes, "
-               "then systemctl stop pve-ha-crm on all";
+        return std::unexpected{
+            "HA runs, and would reboot the nodes. Run systemctl stop pve-ha-lrm on all nodes, "
+            "then systemctl stop pve-ha-crm on all"};
     }
-    return std::nullopt;
+    return {};
 }
 
 // One that hangs would not stop, while those of the other nodes have.
-Error check_cfsd_answers(const Context& context) {
+Result<void> check_cfsd_answers(const Context& context) {
     const Cfsd cfsd{context};
     const FilesStatus status = cfsd.status();
     // A call waits longer, which suffices for a cfsd that is only slow.
     if (status.reason != kCfsdNoAnswer || cfsd.call({std::string{cfs::control::kState}})) {
-        return std::nullopt;
+        return {};
     }
-    return status.reason_text + ". First restart it there";
+    return std::unexpected{status.reason_text + ". First restart it there"};
 }
 
-Error check_own_entry(Context& context, const config::ResolvedConfig& file, std::uint64_t id) {
+Result<void> check_own_entry(Context& context, const config::ResolvedConfig& file,
+                             std::uint64_t id) {
     if (raw(file.self) != id) {
-        return "ssh reaches a machine that is node " + std::to_string(raw(file.self)) +
-               " of the file, not node " + std::to_string(id) + ". Check /etc/hosts";
+        return std::unexpected{"ssh reaches a machine that is node " +
+                               std::to_string(raw(file.self)) + " of the file, not node " +
+                               std::to_string(id) + ". Check /etc/hosts"};
     }
     const auto interfaces = context.host.facts_for({}).interfaces;
     for (const config::ResolvedLink& link : file.links) {
@@ -78,11 +84,11 @@ Error check_own_entry(Context& context, const config::ResolvedConfig& file, std:
             return one.address.without_scope() == link.local.without_scope();
         };
         if (std::ranges::none_of(interfaces, has_it)) {
-            return "no interface has the address " + link.local.to_string() +
-                   ". Configure it, or correct the file";
+            return std::unexpected{"no interface has the address " + link.local.to_string() +
+                                   ". Configure it, or correct the file"};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 // By lines, since the file that is being repaired may have a syntax error.
@@ -99,15 +105,15 @@ std::uint64_t highest_version_in(const std::string& text) {
 }
 
 std::string unlisted_members(Context& context, const config::ResolvedConfig& file) {
-    std::string names;
+    std::vector<std::string> names;
     const auto view = context.cluster.look();
     for (const ListedNode& node : view ? view->listed : std::vector<ListedNode>{}) {
         if (is_member(*view, node.id) &&
-            std::ranges::count(file.nodes, node.id, &config::ResolvedNode::id) == 0) {
-            names += (names.empty() ? "" : ", ") + (node.name.empty() ? node.address : node.name);
+            !std::ranges::contains(file.nodes, node.id, &config::ResolvedNode::id)) {
+            names.push_back(node.name.empty() ? node.address : node.name);
         }
     }
-    return names;
+    return totem::joined(names | std::views::drop_while(&std::string::empty));
 }
 
 }  // namespace
@@ -153,8 +159,8 @@ std::string host_file(const Context& context) {
 }
 
 Reply check_node(Context& context, const Message& request) {
-    if (const Error error = check_cfsd_answers(context)) {
-        return std::unexpected{*error};
+    if (const auto done = check_cfsd_answers(context); !done) {
+        return std::unexpected{done.error()};
     }
     const std::string text = request.text("text");
     const std::string tree = tree_file(context, "corosync.conf").value_or("");
@@ -165,11 +171,11 @@ Reply check_node(Context& context, const Message& request) {
     const auto file = verdict.config ? membership::resolve_here(context, text)
                                      : std::unexpected{to_string(verdict.problems.front())};
     const auto journal = file ? Journal::load(context) : std::unexpected{file.error()};
-    Error error = journal ? check_own_entry(context, *file, request.number("id").value_or(0))
-                          : journal.error();
-    error = error ? error : check_nothing_fences(context);
-    if (error) {
-        return std::unexpected{*error};
+    auto done = journal ? check_own_entry(context, *file, request.number("id").value_or(0))
+                        : std::unexpected{journal.error()};
+    done = done ? check_nothing_fences(context) : done;
+    if (!done) {
+        return std::unexpected{done.error()};
     }
     const std::string key_path = membership::key_path_of(context, *verdict.config);
     const auto key = key_path.empty() ? std::string{} : read_text(key_path);

@@ -7,68 +7,67 @@
 #include "pvecm/change/qdevice_tools.h"
 #include "pvecm/change/staged_change.h"
 #include "pvecm/lowered_votes.h"
-#include "pvecm/new_file.h"
 #include "pvecm/offline/journal.h"
 #include "pvecm/offline/node_check.h"
 #include "totem/config/device.h"
 #include "totem/host/config_file.h"
+#include "totem/host/durable_file.h"
 
 namespace pvecm::offline {
 
 namespace {
 
-Error unless_empty(const std::string& problem) { return problem.empty() ? Error{} : problem; }
-
 // A full or read-only disk is found before the daemons stop.
-Error check_can_store(const Context& context, const std::string& text) {
+Result<void> check_can_store(const Context& context, const std::string& text) {
     const std::string trial = context.config.path() + ".pvecm-new";
-    const std::string problem = totem::host::save_config_copy(context.config.path(), trial, text);
-    remove_file(trial);
-    return unless_empty(problem);
+    auto saved = totem::host::save_config_copy(context.config.path(), trial, text);
+    totem::host::remove_file(trial);
+    return saved;
 }
 
-Error prepare_node(Context& context, const Message& request, std::optional<Journal> journal) {
+Result<void> prepare_node(Context& context, const Message& request,
+                          std::optional<Journal> journal) {
     const std::string host = host_file(context);
     if (host != request.text("host")) {
-        return context.config.path() + " was changed meanwhile";
+        return std::unexpected{context.config.path() + " was changed meanwhile"};
     }
     const std::string tree = tree_file(context, "corosync.conf").value_or("");
-    Error error = check_can_store(context, request.text("text"));
+    auto done = check_can_store(context, request.text("text"));
     if (!journal || !journal->is_unfinished(host, tree)) {
         const auto file = totem::config::parse(request.text("text"), "").draft;
         const std::string state = file ? file->system.state_dir : "";
         journal = Journal{.original = host.empty() ? tree : host,
                           .uses_cfsd = Cfsd(context).status().reason != kCfsdUnused,
                           .state_directory = state.empty() ? context.var_lib + "/corosync" : state};
-        error = error ? error : journal->read_records();
+        done = done ? journal->read_records() : done;
     }
     journal->run = request.text("run");
     journal->found = host;
     journal->wanted = request.text("text");
-    return error ? error : journal->save(context);
+    return done ? journal->save(context) : done;
 }
 
-Error stop_node(Context& context, const Journal& journal) {
-    Error error = journal.uses_cfsd ? context.daemons.stop(Daemon::kFiles) : std::nullopt;
-    error = error ? error : context.daemons.stop(Daemon::kQdevice);
-    return error ? error : context.daemons.stop(Daemon::kRing);
+Result<void> stop_node(Context& context, const Journal& journal) {
+    auto done = journal.uses_cfsd ? context.daemons.stop(Daemon::kFiles) : Result<void>{};
+    done = done ? context.daemons.stop(Daemon::kQdevice) : done;
+    return done ? context.daemons.stop(Daemon::kRing) : done;
 }
 
-Error put_host_file(Context& context, const std::string& text) {
+Result<void> put_host_file(Context& context, const std::string& text) {
     context.host.log("corosync.conf replaced by pvecm config apply -offline");
-    return unless_empty(totem::host::replace_config_file(context.config.path(), text, "pvecm"));
+    return totem::host::replace_config_file(context.config.path(), text, "pvecm");
 }
 
-Error install_wanted(Context& context, const Journal& journal) {
+Result<void> install_wanted(Context& context, const Journal& journal) {
     return put_host_file(context, journal.wanted);
 }
 
-Error restore_original(Context& context, const Journal& journal) {
+Result<void> restore_original(Context& context, const Journal& journal) {
     if (!journal.is_unfinished(host_file(context), {})) {
-        return std::nullopt;
+        return {};
     }
-    const Error error = journal.restore_records();
-    return error ? error : put_host_file(context, journal.original);
+    const auto done = journal.restore_records();
+    return done ? put_host_file(context, journal.original) : done;
 }
 
 bool lists_device(Context& context) {
@@ -76,97 +75,100 @@ bool lists_device(Context& context) {
     return file && !file->quorum.device.model.empty();
 }
 
-Error start_ring(Context& context, const Journal& /*journal*/) {
-    if (Error error = context.daemons.start(Daemon::kRing)) {
-        return error;
+Result<void> start_ring(Context& context, const Journal& /*journal*/) {
+    if (auto done = context.daemons.start(Daemon::kRing); !done) {
+        return done;
     }
     const bool device = lists_device(context);
     // The nodes may have quorum without the device.
-    if (const Error error = device ? context.daemons.start(Daemon::kQdevice) : std::nullopt) {
-        context.err << "warning: " << context.host.host_name() << ": " << *error << '\n';
+    if (const auto done = device ? context.daemons.start(Daemon::kQdevice) : Result<void>{};
+        !done) {
+        context.err << "warning: " << context.host.host_name() << ": " << done.error() << '\n';
     }
-    return std::nullopt;
+    return {};
 }
 
-Error start_files(Context& context, const Journal& journal) {
+Result<void> start_files(Context& context, const Journal& journal) {
     Journal::remove(context);
-    return journal.uses_cfsd ? context.daemons.start(Daemon::kFiles) : std::nullopt;
+    return journal.uses_cfsd ? context.daemons.start(Daemon::kFiles) : Result<void>{};
 }
 
-Error check_device_votes(Context& context) {
+Result<void> check_device_votes(Context& context) {
     const auto view = context.cluster.look();
     if (!view) {
-        return view.error().text;
+        return std::unexpected{view.error().text};
     }
     return (view->sums.flags & totemctl::kDeviceCastsVote) != 0
-               ? Error{}
-               : "the QDevice does not vote. Check its host's address in the file. If it is lost, "
-                 "delete the section quorum.device";
+               ? Result<void>{}
+               : std::unexpected{
+                     "the QDevice does not vote. Check its host's address in the file. "
+                     "If it is lost, delete the section quorum.device"};
 }
 
 // The daemon of a device that has left the file would fail at each boot. A paused one needs its
 // certificates again later.
-Error settle_device(Context& context, Channel& caller) {
+Result<void> settle_device(Context& context, Channel& caller) {
     if (lists_device(context)) {
         return check_device_votes(context);
     }
     const auto file = installed_config(context);
     if (!has_device_store() || (file && has_paused_device(*file))) {
-        return std::nullopt;
+        return {};
     }
     const Reply removed = answer_qdevice_step(context, {{"step", "remove"}}, caller);
-    return removed ? Error{} : removed.error();
+    return removed ? Result<void>{} : std::unexpected{removed.error()};
 }
 
-Error check_ring(Context& context, const Message& request) {
+Result<void> check_ring(Context& context, const Message& request) {
     const auto view = context.cluster.look();
     if (!view) {
-        return view.error().text;
+        return std::unexpected{view.error().text};
     }
     if (view->members.size() != request.number("nodes")) {
-        return "its ring lacks " + to_string(missing_nodes(*view));
+        return std::unexpected{"its ring lacks " + to_string(missing_nodes(*view))};
     }
     if (view->quorate) {
-        return std::nullopt;
+        return {};
     }
-    const Error device = lists_device(context) ? check_device_votes(context) : std::nullopt;
-    return "its ring has no quorum" + (device ? ": " + *device : "");
+    const auto votes = lists_device(context) ? check_device_votes(context) : Result<void>{};
+    return std::unexpected{"its ring has no quorum" + (votes ? "" : ": " + votes.error())};
 }
 
-Error check_files(Context& context, const Message& request) {
+Result<void> check_files(Context& context, const Message& request) {
     const FilesStatus status = Cfsd(context).status();
     if (!status.writable && status.reason != kCfsdUnused) {
-        return "the files are read-only: " + status.reason_text;
+        return std::unexpected{"the files are read-only: " + status.reason_text};
     }
-    if (request.has("text") && !check_mounted(context) &&
+    if (request.has("text") && check_mounted(context) &&
         tree_file(context, "corosync.conf") != request.text("text")) {
-        return context.shared_config_path + " is not the new file";
+        return std::unexpected{context.shared_config_path + " is not the new file"};
     }
-    return std::nullopt;
+    return {};
 }
 
-Error change_node(Context& context, const std::string& step, const Message& request) {
-    static const std::map<std::string, Error (*)(Context&, const Journal&)> steps{
+Result<void> change_node(Context& context, const std::string& step, const Message& request) {
+    static const std::map<std::string, Result<void> (*)(Context&, const Journal&)> steps{
         {"stop", stop_node},        {"install", install_wanted},  {"restore", restore_original},
         {"start-ring", start_ring}, {"start-files", start_files},
     };
     // The cluster's lock needs quorum. But each change also holds this one, on its own node.
     const auto lock = LocalLock::take(change_lock(context).local_path);
     if (!lock) {
-        return "another pvecm is changing the cluster: " + lock.error();
+        return std::unexpected{"another pvecm is changing the cluster: " + lock.error()};
     }
     const auto journal = Journal::load(context);
     if (!journal) {
-        return journal.error();
+        return std::unexpected{journal.error()};
     }
     if (step == "prepare") {
         return prepare_node(context, request, *journal);
     }
     if (!*journal || (*journal)->run != request.text("run")) {
-        return "another pvecm config apply -offline has taken over";
+        return std::unexpected{"another pvecm config apply -offline has taken over"};
     }
-    return steps.contains(step) ? steps.at(step)(context, **journal)
-                                : "unknown step '" + step + "'. Install the same release there";
+    return steps.contains(step)
+               ? steps.at(step)(context, **journal)
+               : std::unexpected{"unknown step '" + step + "'. Install the same release there"};
 }
 
 }  // namespace
@@ -178,9 +180,9 @@ void resume_files(Context& context, const std::optional<std::string>& run) {
         (run && run != (*journal)->run)) {
         return;
     }
-    if (const Error error = context.daemons.start(Daemon::kFiles)) {
+    if (const auto done = context.daemons.start(Daemon::kFiles); !done) {
         context.host.log("cfsd does not start after an interrupted pvecm config apply -offline: " +
-                         *error);
+                         done.error());
     }
 }
 
@@ -189,11 +191,11 @@ Reply answer_step(Context& context, const Message& request, Channel& caller) {
     if (step == "check") {
         return check_node(context, request);
     }
-    const Error error = step == "ring"     ? check_ring(context, request)
-                        : step == "files"  ? check_files(context, request)
-                        : step == "device" ? settle_device(context, caller)
-                                           : change_node(context, step, request);
-    return error ? Reply{std::unexpected{*error}} : Message{};
+    const auto done = step == "ring"     ? check_ring(context, request)
+                      : step == "files"  ? check_files(context, request)
+                      : step == "device" ? settle_device(context, caller)
+                                         : change_node(context, step, request);
+    return reply_of(done);
 }
 
 }  // namespace pvecm::offline

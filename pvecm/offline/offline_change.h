@@ -24,10 +24,10 @@ class OfflineChange {
 
     // Checks the file on all its nodes. An error is a refusal. `others_off`: the administrator has
     // declared the nodes that the file leaves out to be off.
-    [[nodiscard]] Error plan(const std::string& text, const std::string& file_name,
-                             bool others_off);
+    [[nodiscard]] Result<void> plan(const std::string& text, const std::string& file_name,
+                                    bool others_off);
     // The error says in which state the nodes are left.
-    [[nodiscard]] Error run();
+    [[nodiscard]] Result<void> run();
 
     // With its new version, after plan().
     [[nodiscard]] const WrittenConfig& file() const { return file_; }
@@ -38,18 +38,18 @@ class OfflineChange {
         Message facts;  // the reply to "check"
     };
 
-    [[nodiscard]] Error check_nodes(const std::string& text, const std::string& file_name);
-    [[nodiscard]] Error check_one_cluster(const totem::config::ClusterConfig& wanted) const;
-    [[nodiscard]] Error check_node_list(const totem::config::ClusterConfig& wanted,
-                                        bool others_off);
-    [[nodiscard]] Error prepare(const std::string& text, const std::string& file_name);
+    [[nodiscard]] Result<void> check_nodes(const std::string& text, const std::string& file_name);
+    [[nodiscard]] Result<void> check_one_cluster(const totem::config::ClusterConfig& wanted) const;
+    [[nodiscard]] Result<void> check_node_list(const totem::config::ClusterConfig& wanted,
+                                               bool others_off);
+    [[nodiscard]] Result<void> prepare(const std::string& text, const std::string& file_name);
     // On all nodes at once. The error has a line for each node that has failed.
-    [[nodiscard]] Error on_all(const std::string& step, Message request = {});
+    [[nodiscard]] Result<void> on_all(const std::string& step, Message request = {});
     // Repeats the step until it succeeds on all nodes.
-    [[nodiscard]] Error await(const std::string& step, const Message& request,
-                              std::chrono::milliseconds timeout);
-    [[nodiscard]] Error form_ring();
-    [[nodiscard]] Error publish();
+    [[nodiscard]] Result<void> await(const std::string& step, const Message& request,
+                                     std::chrono::milliseconds timeout);
+    [[nodiscard]] Result<void> form_ring();
+    [[nodiscard]] Result<void> publish();
     // Returns the outcome, for the administrator.
     [[nodiscard]] std::string roll_back();
     void say(const std::string& line);

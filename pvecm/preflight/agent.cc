@@ -125,13 +125,13 @@ Reply answer_probe(Context& /*context*/, const Message& request, Channel& caller
             return std::unexpected{"invalid addresses for network " + number};
         }
         machines = options->addresses.size();
-        if (auto error = probers.emplace_back().open(std::move(*options))) {
-            return std::unexpected{std::move(*error)};
+        if (const auto done = probers.emplace_back().open(std::move(*options)); !done) {
+            return std::unexpected{done.error()};
         }
         reply.set("port." + number, std::to_string(probers.back().port()));
     }
     const auto mtu = static_cast<std::uint16_t>(request.number("mtu").value_or(0));
-    for (; !caller.send(reply); reply = {}) {
+    for (; caller.send(reply); reply = {}) {
         const auto step = caller.receive(RemoteHost::kReplyTimeout);
         if (!step) {
             return std::unexpected{step.error()};

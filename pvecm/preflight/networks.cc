@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "pvecm/remote/message.h"
+#include "totem/core/parse_number.h"
 
 namespace pvecm::preflight {
 
@@ -44,7 +45,7 @@ totem::Result<Network> network_in(std::span<const Machine> machines, const Subne
                                    " on an interface that is up. Give it one, or choose the "
                                    "networks with -network"};
         }
-        if (std::ranges::count(network.addresses, found->address.without_scope()) != 0) {
+        if (std::ranges::contains(network.addresses, found->address.without_scope())) {
             return std::unexpected{machine.name + " has the same address as another machine: " +
                                    found->address.to_string()};
         }
@@ -62,7 +63,7 @@ Networks named_networks(std::span<const Machine> machines, std::string_view subn
         start += text.size() + 1;
         const std::size_t slash = text.find('/');
         const auto address = IpAddress::parse(text.substr(0, slash));
-        const auto prefix = parse_decimal(text.substr(slash + 1));
+        const auto prefix = totem::parse_number<std::uint64_t>(text.substr(slash + 1));
         if (!address || !prefix || *prefix > (address->is_v4() ? 32U : 128U)) {
             return std::unexpected{"network: '" + std::string(text) +
                                    "' is not a subnet such as 10.0.0.0/24"};
@@ -111,7 +112,7 @@ Networks shared_networks(std::span<const Machine> machines) {
             continue;
         }
         auto network = network_in(machines, {own.address, own.prefix});
-        if (network && std::ranges::count(networks, network->name, &Network::name) == 0) {
+        if (network && !std::ranges::contains(networks, network->name, &Network::name)) {
             used.insert(own.name);
             networks.push_back(std::move(*network));
         }

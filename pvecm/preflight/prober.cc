@@ -43,7 +43,7 @@ std::int64_t arrival_ns(msghdr& header) {
 
 }  // namespace
 
-std::optional<std::string> Prober::open(Options options) {
+totem::Result<void> Prober::open(Options options) {
     options_ = std::move(options);
     net::IpAddress local = options_.addresses.at(options_.self);
     const unsigned interface = net::interface_of(local).value_or(net::InterfaceState{}).index;
@@ -62,9 +62,9 @@ std::optional<std::string> Prober::open(Options options) {
     auto sender = net::open_socket(local, 0, {.send_only = true});
     for (const auto* opened : {&unicast, &multicast, &sender}) {
         if (!*opened) {
-            return "cannot open UDP port " + std::to_string(options_.port) + " on " +
-                   net::text_with_zone(local) + ": " +
-                   std::generic_category().message(opened->error().code);
+            return std::unexpected{"cannot open UDP port " + std::to_string(options_.port) +
+                                   " on " + net::text_with_zone(local) + ": " +
+                                   std::generic_category().message(opened->error().code)};
         }
     }
     unicast_ = std::move(*unicast);
@@ -84,7 +84,7 @@ std::optional<std::string> Prober::open(Options options) {
     }
     arrivals_.resize(options_.addresses.size());
     delays_.resize(options_.addresses.size());
-    return std::nullopt;
+    return {};
 }
 
 void Prober::set_ports(const std::vector<std::uint16_t>& ports) {

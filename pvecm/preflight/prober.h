@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,8 +26,8 @@ class Prober {
         std::uint8_t ttl = 1;
     };
 
-    // Never shares a port: beside a ring daemon it takes the next free one. Returns the error.
-    [[nodiscard]] std::optional<std::string> open(Options options);
+    // Never shares a port: beside a ring daemon it takes the next free one.
+    [[nodiscard]] totem::Result<void> open(Options options);
     [[nodiscard]] std::uint16_t port() const { return port_; }
     // Where each machine listens; as many as there are addresses.
     void set_ports(const std::vector<std::uint16_t>& ports);

@@ -34,36 +34,35 @@ std::vector<std::string> targets_of_name(Context& context, const std::string& na
 
 }  // namespace
 
-std::optional<std::string> Session::connect(Context& context,
-                                            const std::vector<std::string>& peers) {
-    auto error = add(RemoteHost::local(context.host.host_name()));
-    for (auto peer = peers.begin(); !error && peer != peers.end(); ++peer) {
+Result<void> Session::connect(Context& context, const std::vector<std::string>& peers) {
+    auto done = add(RemoteHost::local(context.host.host_name()));
+    for (auto peer = peers.begin(); done && peer != peers.end(); ++peer) {
         // An address is taken as typed, since the administrator may be avoiding a bad network.
         const std::string name = node_name_of(context, *peer);
-        error = add(log_in_to_node(
+        done = add(log_in_to_node(
             context, name, name == *peer ? targets_of_name(context, name) : std::vector{*peer}));
     }
-    if (!error && hosts_.size() < 2) {
-        return "name at least one machine other than this one";
+    if (done && hosts_.size() < 2) {
+        return std::unexpected{"name at least one machine other than this one"};
     }
-    return error;
+    return done;
 }
 
-std::optional<std::string> Session::add(totem::Result<RemoteHost> host) {
+Result<void> Session::add(Result<RemoteHost> host) {
     if (!host) {
-        return host.error();
+        return std::unexpected{host.error()};
     }
     const Reply reply = host->call("preflight-interfaces");
     if (!reply) {
-        return reply.error();
+        return std::unexpected{reply.error()};
     }
-    if (std::ranges::count(descriptions_, *reply) != 0) {
-        return std::nullopt;
+    if (std::ranges::contains(descriptions_, *reply)) {
+        return {};
     }
     Machine machine{reply->text("name"), {}};
-    if (std::ranges::count(machines_, machine.name, &Machine::name) != 0) {
-        return host->name() + " has the host name '" + machine.name +
-               "', like another machine. Every node needs a name of its own";
+    if (std::ranges::contains(machines_, machine.name, &Machine::name)) {
+        return std::unexpected{host->name() + " has the host name '" + machine.name +
+                               "', like another machine. Every node needs a name of its own"};
     }
     std::istringstream words(reply->text("interfaces"));
     totem::config::HostInterface one;
@@ -76,28 +75,28 @@ std::optional<std::string> Session::add(totem::Result<RemoteHost> host) {
     hosts_.push_back(std::move(*host));
     machines_.push_back(std::move(machine));
     descriptions_.push_back(*reply);
-    return std::nullopt;
+    return {};
 }
 
-std::optional<std::string> Session::ask_all(const std::string& request, Message arguments) {
+Result<void> Session::ask_all(const std::string& request, Message arguments) {
     for (std::size_t i = 0; i < hosts_.size(); ++i) {
         arguments.set("self", std::to_string(i));
-        if (auto error = hosts_[i].send(request, arguments)) {
-            return error;
+        if (auto done = hosts_[i].send(request, arguments); !done) {
+            return done;
         }
     }
     replies_.clear();
     for (RemoteHost& host : hosts_) {
         Reply reply = host.receive();
         if (!reply) {
-            return reply.error();
+            return std::unexpected{reply.error()};
         }
         replies_.push_back(std::move(*reply));
     }
-    return std::nullopt;
+    return {};
 }
 
-std::optional<std::string> Session::open_sockets(Survey& survey, std::uint64_t token) {
+Result<void> Session::open_sockets(Survey& survey, std::uint64_t token) {
     Message request{{"token", std::to_string(token)}, {"mtu", std::to_string(survey.mtu)}};
     for (std::size_t i = 0; i < survey.networks.size(); ++i) {
         const Network& network = survey.networks[i];
@@ -107,8 +106,8 @@ std::optional<std::string> Session::open_sockets(Survey& survey, std::uint64_t t
         }
         request.set("network." + std::to_string(i), words);
     }
-    if (auto error = ask_all("preflight-probe", request)) {
-        return error;
+    if (auto done = ask_all("preflight-probe", request); !done) {
+        return done;
     }
     Message ports;
     for (std::size_t i = 0; i < survey.networks.size(); ++i) {
@@ -123,9 +122,9 @@ std::optional<std::string> Session::open_sockets(Survey& survey, std::uint64_t t
     return ask_all("ports", ports);
 }
 
-std::optional<std::string> Session::measure(Survey& survey, const Run& run) {
-    if (auto error = open_sockets(survey, run.token)) {
-        return error;
+Result<void> Session::measure(Survey& survey, const Run& run) {
+    if (auto done = open_sockets(survey, run.token); !done) {
+        return done;
     }
     const unsigned late = (run.long_seconds + 9) / 10;
     std::vector<std::string> rounds(kRounds, "round");
@@ -137,8 +136,8 @@ std::optional<std::string> Session::measure(Survey& survey, const Run& run) {
     survey.sent.long_late = late * kProbesPerLongRound;
     for (std::size_t i = 0; i < rounds.size(); ++i) {
         run.progress(static_cast<double>(i) / static_cast<double>(rounds.size()));
-        if (auto error = ask_all(rounds[i])) {
-            return error;
+        if (auto done = ask_all(rounds[i]); !done) {
+            return done;
         }
     }
     run.progress(1);
@@ -146,9 +145,9 @@ std::optional<std::string> Session::measure(Survey& survey, const Run& run) {
     return collect(survey);
 }
 
-std::optional<std::string> Session::collect(Survey& survey) {
-    if (auto error = ask_all("report")) {
-        return error;
+Result<void> Session::collect(Survey& survey) {
+    if (auto done = ask_all("report"); !done) {
+        return done;
     }
     const std::size_t count = hosts_.size();
     for (std::size_t i = 0; i < survey.networks.size(); ++i) {
@@ -164,7 +163,7 @@ std::optional<std::string> Session::collect(Survey& survey) {
                 got.largest >> got.delay_ns;
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace pvecm::preflight

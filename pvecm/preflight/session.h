@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,7 +12,6 @@
 
 namespace pvecm::preflight {
 
-// Every function returns the error, if any.
 class Session {
   public:
     struct Run {
@@ -23,20 +21,18 @@ class Session {
     };
 
     // Logs in to each peer. A machine that is named twice, or is this one, counts once.
-    [[nodiscard]] std::optional<std::string> connect(Context& context,
-                                                     const std::vector<std::string>& peers);
+    [[nodiscard]] Result<void> connect(Context& context, const std::vector<std::string>& peers);
     [[nodiscard]] const std::vector<Machine>& machines() const { return machines_; }
 
     // Fills in the ports, the arrivals and `sent`.
-    [[nodiscard]] std::optional<std::string> measure(Survey& survey, const Run& run);
+    [[nodiscard]] Result<void> measure(Survey& survey, const Run& run);
 
   private:
-    [[nodiscard]] std::optional<std::string> add(totem::Result<RemoteHost> host);
+    [[nodiscard]] Result<void> add(Result<RemoteHost> host);
     // All machines work on it at once. Their replies are in replies_.
-    [[nodiscard]] std::optional<std::string> ask_all(const std::string& request,
-                                                     Message arguments = {});
-    [[nodiscard]] std::optional<std::string> open_sockets(Survey& survey, std::uint64_t token);
-    [[nodiscard]] std::optional<std::string> collect(Survey& survey);
+    [[nodiscard]] Result<void> ask_all(const std::string& request, Message arguments = {});
+    [[nodiscard]] Result<void> open_sockets(Survey& survey, std::uint64_t token);
+    [[nodiscard]] Result<void> collect(Survey& survey);
 
     std::vector<RemoteHost> hosts_;
     std::vector<Machine> machines_;      // parallel to hosts_

@@ -18,14 +18,14 @@ namespace {
 constexpr std::chrono::minutes kStepTimeout{3};
 
 // Runs one step of the setup. Its output goes to `steps`, which is stderr with -json.
-std::optional<std::string> run_step(const std::vector<std::string>& words, std::ostream& steps) {
+Result<void> run_step(const std::vector<std::string>& words, std::ostream& steps) {
     steps << std::flush;
     const auto output = run_to_end(words, kStepTimeout);
     if (!output) {
-        return output.error();
+        return std::unexpected{output.error()};
     }
     steps << *output << std::flush;
-    return std::nullopt;
+    return {};
 }
 
 void add_flag(const Values& values, const std::string& name, std::vector<std::string>& words) {
@@ -114,23 +114,25 @@ int Proxmox::add(const Values& values, std::ostream& err,
     return run(std::move(words), err, input);
 }
 
-std::optional<std::string> Proxmox::after_create(std::ostream& steps) const {
-    const auto error = run_step({program_, "updatecerts"}, steps);
-    return error ? *error + "\nThe cluster is created. To finish, run: pvecm updatecerts" : error;
+Result<void> Proxmox::after_create(std::ostream& steps) const {
+    const auto done = run_step({program_, "updatecerts"}, steps);
+    return done ? done
+                : std::unexpected{done.error() +
+                                  "\nThe cluster is created. To finish, run: pvecm updatecerts"};
 }
 
-std::optional<std::string> Proxmox::after_join(std::ostream& steps) const {
-    auto error = run_step({program_, "updatecerts", "--force"}, steps);
-    if (!error) {
+Result<void> Proxmox::after_join(std::ostream& steps) const {
+    auto done = run_step({program_, "updatecerts", "--force"}, steps);
+    if (done) {
         steps << "generated new node certificate, restart pveproxy and pvedaemon services\n";
         // A reload keeps the web interface's shell open, in which this command may run.
-        error = run_step({"systemctl", "try-reload-or-restart", "pvedaemon", "pveproxy"}, steps);
+        done = run_step({"systemctl", "try-reload-or-restart", "pvedaemon", "pveproxy"}, steps);
     }
-    return error
-               ? *error +
-                     "\nThis node has joined, but its web interface does not work yet. To finish, "
-                     "run: pvecm updatecerts --force && systemctl restart pvedaemon pveproxy"
-               : error;
+    return done ? done
+                : std::unexpected{
+                      done.error() +
+                      "\nThis node has joined, but its web interface does not work yet. To finish, "
+                      "run: pvecm updatecerts --force && systemctl restart pvedaemon pveproxy"};
 }
 
 }  // namespace pvecm

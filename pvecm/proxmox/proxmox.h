@@ -34,10 +34,10 @@ class Proxmox {
     [[nodiscard]] int add(const Values& values, std::ostream& err,
                           const std::optional<std::string>& input = {}) const;
 
-    // After `create`: shares this node's ssh keys. Returns the error, if any.
-    [[nodiscard]] std::optional<std::string> after_create(std::ostream& steps) const;
+    // After `create`: shares this node's ssh keys.
+    [[nodiscard]] Result<void> after_create(std::ostream& steps) const;
     // After `add`: the same, plus a certificate from the cluster's CA, which the services load.
-    [[nodiscard]] std::optional<std::string> after_join(std::ostream& steps) const;
+    [[nodiscard]] Result<void> after_join(std::ostream& steps) const;
 
   private:
     explicit Proxmox(std::string program) : program_(std::move(program)) {}

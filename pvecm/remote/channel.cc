@@ -8,6 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "totem/core/parse_number.h"
+
 namespace pvecm {
 
 namespace {
@@ -19,10 +21,11 @@ constexpr const char* kConnectionClosed = "the connection was closed";
 
 }  // namespace
 
-std::optional<std::string> Channel::send(const Message& message) {
+totem::Result<void> Channel::send(const Message& message) {
     const std::string body = message.encode();
     if (body.size() > kFrameBytesMax) {
-        return "the message is larger than " + std::to_string(kFrameBytesMax) + " bytes";
+        return std::unexpected{"the message is larger than " + std::to_string(kFrameBytesMax) +
+                               " bytes"};
     }
     const std::string frame = std::string{kFrameTag} + std::to_string(kRemoteVersion) + ' ' +
                               std::to_string(body.size()) + '\n' + body;
@@ -32,11 +35,11 @@ std::optional<std::string> Channel::send(const Message& message) {
             sent = ::write(out_.get(), rest.data(), rest.size());
         }
         if (sent < 0 && errno != EINTR) {
-            return kConnectionClosed;
+            return std::unexpected{kConnectionClosed};
         }
         rest.remove_prefix(sent < 0 ? 0 : static_cast<std::size_t>(sent));
     }
-    return std::nullopt;
+    return {};
 }
 
 totem::Result<std::optional<Message>> Channel::take_frame() {
@@ -51,14 +54,14 @@ totem::Result<std::optional<Message>> Channel::take_frame() {
     const std::size_t first = start + kFrameTag.size();
     const std::string_view head = std::string_view{buffer_}.substr(first, end - first);
     const std::size_t blank = head.find(' ');
-    const auto version = parse_decimal(head.substr(0, blank));
+    const auto version = totem::parse_number<std::uint64_t>(head.substr(0, blank));
     if (version && *version != kRemoteVersion) {
         return std::unexpected{"incompatible versions of pvecm: the other machine uses format " +
                                std::to_string(*version) + " and this one " +
                                std::to_string(kRemoteVersion) +
                                ". Install the same release on both"};
     }
-    const auto length = parse_decimal(head.substr(blank + 1));
+    const auto length = totem::parse_number<std::uint64_t>(head.substr(blank + 1));
     if (!version || blank == std::string_view::npos || !length || *length > kFrameBytesMax) {
         return std::unexpected<std::string>{kMalformedFrame};
     }

@@ -26,8 +26,7 @@ class Channel {
     Channel(totem::net::FileDescriptor in, totem::net::FileDescriptor out)
         : in_(std::move(in)), out_(std::move(out)) {}
 
-    // Returns the error, if any.
-    [[nodiscard]] std::optional<std::string> send(const Message& message);
+    [[nodiscard]] totem::Result<void> send(const Message& message);
     [[nodiscard]] totem::Result<Message> receive(std::chrono::milliseconds timeout);
 
     // Whether receive() has seen the end of the stream.

@@ -1,6 +1,6 @@
 #include "pvecm/remote/message.h"
 
-#include <charconv>
+#include "totem/core/parse_number.h"
 
 namespace pvecm {
 
@@ -8,7 +8,7 @@ namespace {
 
 std::optional<std::string_view> take_counted(std::string_view& bytes) {
     const std::size_t colon = bytes.find(':');
-    const auto length = parse_decimal(bytes.substr(0, colon));
+    const auto length = totem::parse_number<std::uint64_t>(bytes.substr(0, colon));
     if (colon == std::string_view::npos || !length || *length > bytes.size() - colon - 1) {
         return std::nullopt;
     }
@@ -19,22 +19,13 @@ std::optional<std::string_view> take_counted(std::string_view& bytes) {
 
 }  // namespace
 
-std::optional<std::uint64_t> parse_decimal(std::string_view text) {
-    std::uint64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc{} || end != text.data() + text.size()) {
-        return std::nullopt;
-    }
-    return value;
-}
-
 std::string Message::text(std::string_view name) const {
     const auto found = fields_.find(name);
     return found == fields_.end() ? std::string{} : found->second;
 }
 
 std::optional<std::uint64_t> Message::number(std::string_view name) const {
-    return parse_decimal(text(name));
+    return totem::parse_number<std::uint64_t>(text(name));
 }
 
 std::string Message::encode() const {

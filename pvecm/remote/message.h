@@ -41,7 +41,4 @@ class Message {
     Fields fields_;
 };
 
-// None unless all of `text` is a decimal number.
-[[nodiscard]] std::optional<std::uint64_t> parse_decimal(std::string_view text);
-
 }  // namespace pvecm

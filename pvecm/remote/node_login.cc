@@ -7,6 +7,7 @@
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/system/run_program.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totemctl/health/load.h"
 #include "totemctl/health/login_targets.h"
 
@@ -15,7 +16,7 @@ namespace pvecm {
 namespace {
 
 // A child reads it, since that hangs if cfsd does.
-totem::Result<std::string> read_from_mount(const std::string& path) {
+Result<std::string> read_from_mount(const std::string& path) {
     return run_to_end({"cat", path}, totemctl::health::under_load(std::chrono::seconds{3}));
 }
 
@@ -40,23 +41,22 @@ std::vector<std::string> login_targets(Context& context, const std::string& name
     return targets.empty() ? std::vector{name} : targets;
 }
 
-totem::Result<RemoteHost> log_in_to_node(const Context& context, const std::string& name,
-                                         const std::vector<std::string>& targets,
-                                         const HostCheck& check, bool key_only) {
+Result<RemoteHost> log_in_to_node(const Context& context, const std::string& name,
+                                  const std::vector<std::string>& targets, const HostCheck& check,
+                                  bool key_only) {
     Login::Options options = login_options(context, name);
     options.key_only = key_only;
-    std::string errors;
+    std::vector<std::string> errors;
     for (const std::string& target : targets) {
         auto host = RemoteHost::connect(Login{target, options});
-        const auto wrong = host && check ? check(*host) : std::nullopt;
-        if (host && !wrong) {
+        const auto wanted = host && check ? check(*host) : Result<void>{};
+        if (host && wanted) {
             return host;
         }
-        errors += errors.empty() ? "" : "\n";
-        errors += target == name ? "" : "node " + name + ": ";
-        errors += wrong ? *wrong : host.error();
+        errors.push_back((target == name ? "" : "node " + name + ": ") +
+                         (host ? wanted.error() : host.error()));
     }
-    return std::unexpected{errors};
+    return std::unexpected{totem::joined(errors, "\n")};
 }
 
 std::optional<int> exit_status_on_node(Context& context, const std::string& name,

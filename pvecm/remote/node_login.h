@@ -15,15 +15,13 @@ namespace pvecm {
 [[nodiscard]] std::vector<std::string> login_targets(Context& context, const std::string& name,
                                                      const std::vector<std::string>& addresses);
 
-// Returns an error if the session is with another machine than the one that is wanted.
-using HostCheck = std::function<std::optional<std::string>(RemoteHost&)>;
+// Fails if the session is with another machine than the one that is wanted.
+using HostCheck = std::function<Result<void>(RemoteHost&)>;
 
 // Tries one target after the other. The error has each attempt. For `key_only`, see Login.
-[[nodiscard]] totem::Result<RemoteHost> log_in_to_node(const Context& context,
-                                                       const std::string& name,
-                                                       const std::vector<std::string>& targets,
-                                                       const HostCheck& check = {},
-                                                       bool key_only = false);
+[[nodiscard]] Result<RemoteHost> log_in_to_node(const Context& context, const std::string& name,
+                                                const std::vector<std::string>& targets,
+                                                const HostCheck& check = {}, bool key_only = false);
 
 // Runs a command there over ssh, which asks the user nothing. `words` must be safe for a shell.
 // None if no target lets it in within seconds.

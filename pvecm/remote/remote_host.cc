@@ -83,16 +83,14 @@ totem::Result<RemoteHost> RemoteHost::open(const std::string& name,
 
 Reply RemoteHost::call(std::string_view request, Message arguments,
                        std::chrono::milliseconds timeout) {
-    if (auto error = send(request, std::move(arguments))) {
-        return std::unexpected{std::move(*error)};
-    }
-    return receive(timeout);
+    const auto sent = send(request, std::move(arguments));
+    return sent ? receive(timeout) : std::unexpected{sent.error()};
 }
 
-std::optional<std::string> RemoteHost::send(std::string_view request, Message arguments) {
+totem::Result<void> RemoteHost::send(std::string_view request, Message arguments) {
     arguments.set("request", std::string{request});
-    const auto error = channel_.send(arguments);
-    return error ? std::optional{name_ + ": " + *error} : std::nullopt;
+    const auto done = channel_.send(arguments);
+    return done ? totem::Result<void>{} : std::unexpected{name_ + ": " + done.error()};
 }
 
 Reply RemoteHost::receive(std::chrono::milliseconds timeout) {

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <chrono>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +22,11 @@ namespace pvecm {
 [[nodiscard]] bool is_safe_host(const std::string& host);
 
 using Reply = totem::Result<Message>;
+
+// For a step that has nothing to tell but its outcome.
+[[nodiscard]] inline Reply reply_of(const totem::Result<void>& done) {
+    return done ? Reply{} : std::unexpected{done.error()};
+}
 
 class RemoteHost {
   public:
@@ -43,7 +47,7 @@ class RemoteHost {
     [[nodiscard]] Reply call(std::string_view request, Message arguments = {},
                              std::chrono::milliseconds timeout = kReplyTimeout);
     // To keep several hosts busy at once, send to each and then receive from each.
-    [[nodiscard]] std::optional<std::string> send(std::string_view request, Message arguments = {});
+    [[nodiscard]] totem::Result<void> send(std::string_view request, Message arguments = {});
     [[nodiscard]] Reply receive(std::chrono::milliseconds timeout = kReplyTimeout);
 
     [[nodiscard]] const std::string& name() const { return name_; }

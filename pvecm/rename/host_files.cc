@@ -4,6 +4,7 @@
 
 #include "pvecm/guests/text.h"
 #include "pvecm/rename/places.h"
+#include "totem/core/text.h"
 
 namespace pvecm::renaming {
 
@@ -30,7 +31,7 @@ std::string hosts_line_with(std::string_view line, std::string_view from, std::s
     for (auto word = first_old; word != words.end(); ++word) {
         const std::string name = std::string(to).append(word->substr(short_name(*word).size()));
         if (is_old(*word) && std::find(words.begin(), first_old, name) == first_old &&
-            std::ranges::count(added, name) == 0) {
+            !std::ranges::contains(added, name)) {
             added.push_back(name);
         }
     }
@@ -39,12 +40,12 @@ std::string hosts_line_with(std::string_view line, std::string_view from, std::s
         return result;
     }
     for (auto word = words.end() - 1; word != first_old; --word) {
-        if (std::ranges::count(added, *word) != 0) {
+        if (std::ranges::contains(added, *word)) {
             const std::size_t begin = offset_in(line, word[-1]) + word[-1].size();
             result.erase(begin, offset_in(line, *word) + word->size() - begin);
         }
     }
-    return result.insert(offset_in(line, *first_old), guests::joined(added, " ") + ' ');
+    return result.insert(offset_in(line, *first_old), totem::joined(added, " ") + ' ');
 }
 
 }  // namespace

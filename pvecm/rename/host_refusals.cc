@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <set>
 #include <system_error>
 
@@ -10,7 +11,9 @@
 #include "pvecm/remote/message.h"
 #include "pvecm/rename/node_files.h"
 #include "pvecm/rename/places.h"
+#include "totem/core/parse_number.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totemctl/health/mount_probe.h"
 
 namespace pvecm::renaming {
@@ -25,7 +28,7 @@ void add_running_machines(const Context& context, guests::Lines& ids) {
     for (std::filesystem::directory_iterator at(context.root + "/run/qemu-server", error), end;
          at != end; at.increment(error)) {
         const std::string id = at->path().stem();
-        if (at->path().extension() != ".pid" || !parse_decimal(id)) {
+        if (at->path().extension() != ".pid" || !totem::parse_number<std::uint64_t>(id)) {
             continue;
         }
         const guests::Lines pid = guests::split(text_or_empty(at->path()), " \n");
@@ -45,7 +48,8 @@ void add_running_containers(const Context& context, guests::Lines& ids) {
             continue;
         }
         const std::string_view rest = word.substr(kStart.size());
-        if (const std::string id(rest.substr(0, rest.find('/'))); parse_decimal(id)) {
+        if (const std::string id(rest.substr(0, rest.find('/')));
+            totem::parse_number<std::uint64_t>(id)) {
             ids.push_back(id);
         }
     }
@@ -78,9 +82,7 @@ void add_locked_guests(const Context& context, const std::string& node,
 
 std::string first_few(const std::set<std::string>& all) {
     constexpr std::size_t kShown = 10;
-    guests::Lines shown(all.begin(), all.end());
-    shown.resize(std::min(all.size(), kShown));
-    return guests::joined(shown) +
+    return totem::joined(all | std::views::take(kShown)) +
            (all.size() > kShown ? " and " + std::to_string(all.size() - kShown) + " more" : "");
 }
 
@@ -194,7 +196,7 @@ std::string maintenance_refusal(const Context& context, const Request& request) 
         !(has_guests &&
           std::any_of(status["service_status"].begin(), status["service_status"].end(), is_away)) &&
         field("node_status", "") != "maintenance" &&
-        std::ranges::count(parts_of(commands, "\n"), queued) == 0) {
+        !std::ranges::contains(parts_of(commands, "\n"), queued)) {
         return {};
     }
     return "This node is in HA's maintenance mode, which would stay under the old name, so that "

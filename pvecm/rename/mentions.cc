@@ -8,6 +8,7 @@
 #include "pvecm/guests/text.h"
 #include "pvecm/membership/node_directory.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totem/process/read_file.h"
 
 namespace pvecm::renaming {
@@ -41,7 +42,7 @@ std::string excerpt_at(std::string_view text, std::size_t offset) {
     const std::size_t begin = offset - line_begin > kEachSide ? offset - kEachSide / 3 : line_begin;
     const std::size_t end = line_end - offset > 2 * kEachSide ? offset + kEachSide : line_end;
     return (begin == line_begin ? "" : "...") +
-           guests::joined(guests::split(text.substr(begin, end - begin), guests::kBlanks), " ") +
+           totem::joined(guests::split(text.substr(begin, end - begin), guests::kBlanks), " ") +
            (end == line_end ? "" : "...");
 }
 

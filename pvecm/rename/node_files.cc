@@ -11,7 +11,6 @@
 namespace pvecm::renaming {
 
 namespace fs = std::filesystem;
-using membership::Error;
 
 namespace {
 
@@ -31,37 +30,39 @@ std::vector<std::string> names_in(const fs::path& directory) {
     return names;
 }
 
-Error remove_generated(const FileWriter& tree, const std::string& directory) {
+Result<void> remove_generated(const FileWriter& tree, const std::string& directory) {
     for (const std::string& name : names_in(tree.root() + directory)) {
         const std::string path = fs::path(directory) / name;
-        if (const int error = is_generated(name) ? tree.remove(path) : 0;
-            error != 0 && error != ENOENT) {
-            return "cannot remove '" + tree.root() + path + "' - " + write_error_text(error);
+        if (const auto removed = is_generated(name) ? tree.remove(path) : Result<void, int>{};
+            !removed && removed.error() != ENOENT) {
+            return std::unexpected{"cannot remove '" + tree.root() + path + "' - " +
+                                   write_error_text(removed.error())};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 // Each guest changes its directory in one rename, so it is always in exactly one.
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the directories that exist on both sides
-Error merge_into(FileWriter& tree, const std::string& from, const std::string& to) {
+Result<void> merge_into(FileWriter& tree, const std::string& from, const std::string& to) {
     if (!tree.is_directory(from) || !tree.is_directory(to)) {
-        const int error = tree.move(from, to);
-        return error == 0 ? Error{}
-                          : "cannot move '" + tree.root() + from + "' to '" + tree.root() + to +
-                                "' - " + write_error_text(error);
+        const auto moved = tree.move(from, to);
+        return moved ? Result<void>{}
+                     : std::unexpected{"cannot move '" + tree.root() + from + "' to '" +
+                                       tree.root() + to + "' - " + write_error_text(moved.error())};
     }
     const bool is_node = fs::path(from).parent_path() == "/nodes";
     for (const std::string& name : names_in(tree.root() + from)) {
-        if (Error error = is_node && is_generated(name)
-                              ? Error{}
-                              : merge_into(tree, fs::path(from) / name, fs::path(to) / name)) {
-            return error;
+        if (auto done = is_node && is_generated(name)
+                            ? Result<void>{}
+                            : merge_into(tree, fs::path(from) / name, fs::path(to) / name);
+            !done) {
+            return done;
         }
     }
     // Proxmox's running services may write there again. The caller looks for what matters.
     static_cast<void>(tree.remove(from));
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace
@@ -101,21 +102,22 @@ std::vector<std::string> other_nodes_with_files(const Context& context, const st
     return names;
 }
 
-Error move_node_files(Context& context, const std::string& from, const std::string& to) {
+Result<void> move_node_files(Context& context, const std::string& from, const std::string& to) {
     FileWriter tree(membership::mount_of(context), FileWriter::Target::kMount);
     const std::string source = "/nodes/" + from;
     const std::string target = "/nodes/" + to;
-    Error error = remove_generated(tree, source);
-    if (!error && membership::local_node_name(context) != to) {
-        error = remove_generated(tree, target);
+    auto done = remove_generated(tree, source);
+    if (done && membership::local_node_name(context) != to) {
+        done = remove_generated(tree, target);
     }
-    if (!error && tree.is_directory(source)) {
-        error = merge_into(tree, source, target);
+    if (done && tree.is_directory(source)) {
+        done = merge_into(tree, source, target);
     }
-    if (const auto left = own_files_of(context, from); !error && !left.empty()) {
-        error = "'" + tree.root() + source + '/' + left.front() + "' was written meanwhile";
+    if (const auto left = own_files_of(context, from); done && !left.empty()) {
+        done = std::unexpected{"'" + tree.root() + source + '/' + left.front() +
+                               "' was written meanwhile"};
     }
-    return error ? error : membership::make_node_directory(context, to);
+    return done ? membership::make_node_directory(context, to) : done;
 }
 
 }  // namespace pvecm::renaming

@@ -22,7 +22,7 @@ namespace pvecm::renaming {
 // The generated files are deleted, since they have the old name inside. Those that lie under the
 // new name stay only if this host has made them. No other file is replaced or deleted, and an
 // interrupted call can be repeated.
-[[nodiscard]] membership::Error move_node_files(Context& context, const std::string& from,
-                                                const std::string& to);
+[[nodiscard]] Result<void> move_node_files(Context& context, const std::string& from,
+                                           const std::string& to);
 
 }  // namespace pvecm::renaming

@@ -73,7 +73,7 @@ std::vector<std::size_t> word_offsets(std::string_view text, std::string_view na
     const std::string word = guests::lowered(name);
     const auto joins = [&](std::size_t at) {
         return at < all.size() && (std::isalnum(static_cast<unsigned char>(all[at])) != 0 ||
-                                   std::ranges::count(joiners, all[at]) != 0);
+                                   std::ranges::contains(joiners, all[at]));
     };
     std::vector<std::size_t> offsets;
     for (std::size_t at = all.find(word); at != kNowhere; at = all.find(word, at + 1)) {
@@ -123,16 +123,16 @@ class NameSearch {
         : place_(place), text_(text), name_(name) {}
 
     totem::Result<Matches> run() {
-        std::string error;
+        totem::Result<void> searched;
         if (place_.syntax == Syntax::kNodeList || place_.syntax == Syntax::kMapping) {
-            error = search_sections();
+            searched = search_sections();
         } else if (place_.syntax == Syntax::kSdnState) {
-            error = search_sdn_state();
+            searched = search_sdn_state();
         } else {
             std::ranges::for_each(guests::lines_of(text_), [this](auto line) { search(line); });
         }
-        if (!error.empty()) {
-            return std::unexpected{error};
+        if (!searched) {
+            return std::unexpected{searched.error()};
         }
         std::ranges::stable_sort(found_, {}, &Match::offset);
         return found_;
@@ -148,10 +148,10 @@ class NameSearch {
         }
     }
 
-    std::string search_sections() {
+    totem::Result<void> search_sections() {
         const auto sections = guests::parse_sections(text_, place_.syntax == Syntax::kNodeList);
         if (!sections) {
-            return sections.error();
+            return std::unexpected{sections.error()};
         }
         for (const auto& [id, section] : *sections) {
             for (const guests::Property& property : section.properties) {
@@ -259,10 +259,10 @@ class NameSearch {
     }
 
     // It has the sections of all SDN files, as {"zones": {"ids": {ID: {KEY: VALUE}}}}.
-    std::string search_sdn_state() {
+    totem::Result<void> search_sdn_state() {
         const auto state = nlohmann::json::parse(text_, nullptr, false);
         if (!state.is_object()) {
-            return "expected a JSON object";
+            return std::unexpected{"expected a JSON object"};
         }
         for (const auto& [kind, file] : state.items()) {
             if (file.contains("ids") && file["ids"].is_object()) {

@@ -17,6 +17,7 @@
 #include "pvecm/rename/node_files.h"
 #include "pvecm/rename/step_refusals.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totemctl/health/mount_probe.h"
 
 namespace pvecm::renaming {
@@ -98,7 +99,7 @@ std::string third_name_refusal(const Context& context, const Request& request) {
                totem::shell_word(staged);
     }
     const std::array names{request.listed, request.host, request.stored.at_boot};
-    const bool has_old_name = std::ranges::count(names, request.from) != 0 ||
+    const bool has_old_name = std::ranges::contains(names, request.from) ||
                               (staged == request.to && request.stored.former == request.from);
     for (const std::string& name : names) {
         if (name.empty() || name == request.from || name == request.to) {
@@ -134,7 +135,7 @@ std::string directory_refusal(const Context& context, const Request& request) {
     return both.empty() ? ""
                         : "These files are both in " + target + " and in " +
                               membership::node_directory(context, request.from).string() + ": " +
-                              guests::joined(both) + ". Remove one copy of each.";
+                              totem::joined(both) + ". Remove one copy of each.";
 }
 
 // Proxmox VE takes the address of the host name for the node's.
@@ -148,7 +149,7 @@ std::string hosts_refusal(Context& context, const Request& request) {
         const auto has_it = [&](const totem::config::HostInterface& one) {
             return one.address.without_scope() == address->without_scope();
         };
-        if (address && !address->is_loopback() && std::ranges::count(of_old_name, given) == 0 &&
+        if (address && !address->is_loopback() && !std::ranges::contains(of_old_name, given) &&
             std::ranges::none_of(interfaces, has_it)) {
             return std::string(path)
                        .append(" gives " + request.to + " the address ")
@@ -175,7 +176,7 @@ std::string named_twice_refusal(const Context& context, const Request& request) 
         };
         const auto old = search_file(*mention.place, mention.path, request.from).matches;
         std::erase_if(mention.matches, [&](const Match& match) {
-            return std::ranges::count(old, subject(match), subject) == 0;
+            return !std::ranges::contains(old, subject(match), subject);
         });
     }
     return mentions_text(
@@ -210,7 +211,7 @@ void add_place_refusals(const Context& context, const Request& request, guests::
 
 }  // namespace
 
-membership::Error check_rename(Context& context, const Request& request) {
+Result<void> check_rename(Context& context, const Request& request) {
     guests::Lines lines{files_refusal(context)};
     if (request.view) {
         add_cluster_refusals(context, request, lines);
@@ -234,9 +235,10 @@ membership::Error check_rename(Context& context, const Request& request) {
             text.append(std::exchange(mark, "\n")).append(totem::printable_text(line));
         }
     }
-    return text.empty() ? membership::Error{}
-                        : totem::printable_text(request.from) + " cannot be renamed to " +
-                              request.to + " now, and nothing was changed:" + text;
+    return text.empty()
+               ? Result<void>{}
+               : std::unexpected{totem::printable_text(request.from) + " cannot be renamed to " +
+                                 request.to + " now, and nothing was changed:" + text};
 }
 
 }  // namespace pvecm::renaming

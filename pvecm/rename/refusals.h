@@ -7,6 +7,6 @@
 namespace pvecm::renaming {
 
 // An error with every reason against the rename, and what to do about each.
-[[nodiscard]] membership::Error check_rename(Context& context, const Request& request);
+[[nodiscard]] Result<void> check_rename(Context& context, const Request& request);
 
 }  // namespace pvecm::renaming

@@ -12,24 +12,26 @@ namespace pvecm::renaming {
 
 namespace {
 
-membership::Error check_new_name(const std::string& name) {
+Result<void> check_new_name(const std::string& name) {
     constexpr std::size_t kLabelMax = 63;
     if (name.size() > kLabelMax) {
-        return "the new name is too long: a host name has at most 63 characters";
+        return std::unexpected{"the new name is too long: a host name has at most 63 characters"};
     }
     if (name.find_first_not_of("0123456789") == std::string::npos ||
         same_host_name(name, "localhost")) {
-        return "'" + name + "' cannot be a host name, since it already stands for an address. " +
-               "Choose another name with a letter in it";
+        return std::unexpected{"'" + name +
+                               "' cannot be a host name, since it already stands for an address. " +
+                               "Choose another name with a letter in it"};
     }
-    return std::nullopt;
+    return {};
 }
 
-membership::Error read_cluster(Context& context, Request& request) {
+Result<void> read_cluster(Context& context, Request& request) {
     auto view = membership::view_of_cluster(context);
     auto file = view ? membership::read_shared_config(context) : std::unexpected{view.error()};
     if (!file) {
-        return file.error() + "\nNothing was changed. 'pvecm explain' says what to do";
+        return std::unexpected{file.error() +
+                               "\nNothing was changed. 'pvecm explain' says what to do"};
     }
     if (const auto* entry = own_entry(context, file->config, *view)) {
         request.listed = short_name(entry->name);
@@ -37,26 +39,25 @@ membership::Error read_cluster(Context& context, Request& request) {
     }
     request.view = std::move(*view);
     request.file = std::move(*file);
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace
 
-totem::Result<Request> Request::read(Context& context, const std::string& to,
-                                     const std::string& from) {
+Result<Request> Request::read(Context& context, const std::string& to, const std::string& from) {
     Request request{.from = from,
                     .to = to,
                     .from_is_given = !from.empty(),
                     .host = membership::local_node_name(context),
                     .stored = totemctl::health::read_stored_names(context.root)};
-    membership::Error error =
-        from == to ? "-from must give the old name, not the new one" : check_new_name(to);
-    error = error ? error : check_mounted(context);
-    if (!error && (context.config.exists() || membership::has_shared_config(context))) {
-        error = read_cluster(context, request);
+    auto done = from == to ? std::unexpected{"-from must give the old name, not the new one"}
+                           : check_new_name(to);
+    done = done ? check_mounted(context) : done;
+    if (done && (context.config.exists() || membership::has_shared_config(context))) {
+        done = read_cluster(context, request);
     }
-    if (error) {
-        return std::unexpected{*error};
+    if (!done) {
+        return std::unexpected{done.error()};
     }
     // A host that had the new name beforehand may have the old one nowhere else.
     const std::string unfinished = request.stored.staged == to ? request.stored.former : "";

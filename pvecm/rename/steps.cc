@@ -17,13 +17,14 @@
 #include "pvecm/rename/node_files.h"
 #include "pvecm/rename/refusals.h"
 #include "pvecm/sleep/preview.h"
+#include "totem/core/text.h"
 #include "totem/host/config_file.h"
+#include "totem/host/durable_file.h"
 #include "totemctl/health/mount_probe.h"
 
 namespace pvecm::renaming {
 
 namespace fs = std::filesystem;
-using membership::Error;
 using totemctl::health::text_or_empty;
 
 namespace {
@@ -46,7 +47,7 @@ std::string name_key(std::uint32_t position) {
 
 std::string guests_text(const Context& context, const std::string& node) {
     const guests::Lines ids = guests_of_node(context, node);
-    return ids.empty() ? "which has no guests" : "with the guests " + guests::joined(ids);
+    return ids.empty() ? "which has no guests" : "with the guests " + totem::joined(ids);
 }
 
 bool reboot_costs_quorum(const View& view) {
@@ -55,109 +56,106 @@ bool reboot_costs_quorum(const View& view) {
            view.sums.total - self->votes < view.sums.threshold;
 }
 
-Error save_backup(Context& context) {
+Result<void> save_backup(Context& context) {
     const fs::path directory =
         membership::LocalState(context, context.key_path).new_backup_path("before-rename");
     const auto state = fetch_tree(Cfsd(context));
     if (!state) {
-        return state.error().text;
+        return std::unexpected{state.error().text};
     }
     std::error_code error;
     if (fs::create_directories(directory, error)) {
         fs::permissions(directory, fs::perms::owner_all, error);
     }
     if (error) {
-        return "cannot create '" + directory.string() + "' - " + error.message();
+        return std::unexpected{"cannot create '" + directory.string() + "' - " + error.message()};
     }
     const std::string path = directory / "config.db";
     cfs::DatabaseDraft draft(path);
     auto failure = draft.write(state->tree(), cfs::DatabaseDraft::Purpose::kBackup);
     failure = failure ? failure : draft.publish(false);
     if (failure) {
-        return failure->text;
+        return std::unexpected{failure->text};
     }
     context.out << "Saved a backup of " << membership::mount_of(context).string() << " to " << path
                 << ".\n"
                 << std::flush;
-    return std::nullopt;
+    return {};
 }
 
 // The new name is written first, so that the last step is a rename, which a full disk allows.
 // Until then, `pvecm explain` and a repeated command learn both names from these files.
-Error stage_host_name(const Context& context, const Request& request) {
+Result<void> stage_host_name(const Context& context, const Request& request) {
     constexpr unsigned kReadableByAll = 0644;
     const std::string text = text_or_empty(context.root + totemctl::health::kHostnamePath);
-    if (Error error =
-            membership::overwrite_file(context.root + totemctl::health::kFormerHostnamePath,
-                                       kReadableByAll, request.from + '\n')) {
-        return error;
-    }
-    return membership::overwrite_file(context.root + totemctl::health::kStagedHostnamePath,
-                                      kReadableByAll, hostname_with_new_name(text, request.to));
+    using totem::host::overwrite_file;
+    const auto done = overwrite_file(context.root + totemctl::health::kFormerHostnamePath,
+                                     kReadableByAll, request.from + '\n');
+    return done ? overwrite_file(context.root + totemctl::health::kStagedHostnamePath,
+                                 kReadableByAll, hostname_with_new_name(text, request.to))
+                : done;
 }
 
-Error edit_setting(Context& context, const Request& request, const Mention& found) {
+Result<void> edit_setting(Context& context, const Request& request, const Mention& found) {
     const std::string path = '/' + std::string(found.place->path);
     const auto lock = FileLock::take(context, lock_for_file(path, request.to));
     if (!lock) {
-        return lock.error();
+        return std::unexpected{lock.error()};
     }
     const Mention now = search_file(*found.place, found.path, request.from);
     if (now.matches.empty()) {
-        return now.error.empty() ? Error{} : now.error;
+        return now.error.empty() ? Result<void>{} : std::unexpected{now.error};
     }
     std::error_code ignored;
     const bool owner_only =
         (fs::status(now.path, ignored).permissions() & fs::perms::group_read) == fs::perms::none;
     FileWriter tree(membership::mount_of(context), FileWriter::Target::kMount);
-    const int error =
+    const auto written =
         tree.write(path, with_new_name(now.text, now.matches, request.from, request.to),
                    {.owner_only = owner_only, .replaces = true});
-    return error == 0 ? Error{} : "cannot write '" + now.path + "' - " + write_error_text(error);
+    return written ? Result<void>{}
+                   : std::unexpected{"cannot write '" + now.path + "' - " +
+                                     write_error_text(written.error())};
 }
 
 // A lock that a dead program has left lasts for two minutes, which is longer than a step waits.
 // They are released again, since a step takes only the one that it needs.
-Error try_locks(Context& context, const Request& request) {
+Result<void> try_locks(Context& context, const Request& request) {
     std::set<std::string> names;
     for (const Mention& found : with_action(find_mentions(context, request.from), Action::kEdit)) {
         names.insert(lock_for_file('/' + std::string(found.place->path), request.to));
     }
     for (const std::string& name : names) {
         if (const auto lock = FileLock::take(context, name); !lock) {
-            return lock.error();
+            return std::unexpected{lock.error()};
         }
     }
     if (!request.position) {
-        return std::nullopt;
+        return {};
     }
     const auto lock = ClusterLock::take(config_lock(context), context.err);
-    return lock ? Error{} : lock.error();
-}
-
-Error replace_host_file(const std::string& path, const std::string& text) {
-    std::string error = totem::host::replace_config_file(path, text, "pvecm");
-    return error.empty() ? Error{} : std::move(error);
+    return lock ? Result<void>{} : std::unexpected{lock.error()};
 }
 
 // The members let a node rejoin only if their file has its name, or if its own file gives it none.
 // So without a name, it can return whether or not the cluster's file has changed. The version
 // stays, and nothing reloads.
-Error drop_name_on_host(Context& context, const View& view) {
+Result<void> drop_name_on_host(Context& context, const View& view) {
     const std::string path = context.config.path();
     const auto text = read_text(path);
     const auto file = text ? membership::parse_config(*text) : std::unexpected{text.error()};
     if (!file) {
-        return file.error();
+        return std::unexpected{file.error()};
     }
     const auto* entry = own_entry(context, file->config, view);
     if (entry == nullptr || entry->name.empty()) {
-        return std::nullopt;
+        return {};
     }
     totem::config::ConfigEditor editor{*text, path};
     editor.remove_key(name_key(entry->pos));
     const auto edited = editor.text();
-    return edited ? replace_host_file(path, *edited) : edited.error();
+    return edited ? totem::host::replace_config_file(path, *edited, "pvecm")
+                  : std::unexpected{edited.error()};
 }
 
 // A host's file that has lost the name gets it back only with a new version, so that is written
@@ -167,13 +165,13 @@ bool writes_config(const Context& context, const Request& request) {
                                 text_or_empty(context.config.path()) != request.file->text);
 }
 
-Error plan_config(Context& context, const Request& request, StagedChange& change) {
+Result<void> plan_config(Context& context, const Request& request, StagedChange& change) {
     auto draft = ConfigChange::begin(context);
     if (!draft) {
-        return draft.error();
+        return std::unexpected{draft.error()};
     }
     if (draft->text() != request.file->text) {
-        return "corosync.conf was changed meanwhile: repeat the command";
+        return std::unexpected{"corosync.conf was changed meanwhile: repeat the command"};
     }
     const std::string& name = draft->config().nodes.at(*request.position).name;
     draft->editor().set(name_key(*request.position),
@@ -182,23 +180,25 @@ Error plan_config(Context& context, const Request& request, StagedChange& change
 }
 
 // The host name comes last, so that a host that boots before then finds no guest to start.
-Error do_steps(Context& context, const Request& request, StagedChange& change) {
-    Error error = move_node_files(context, request.from, request.to);
+Result<void> do_steps(Context& context, const Request& request, StagedChange& change) {
+    auto done = move_node_files(context, request.from, request.to);
     for (const Mention& found : with_action(find_mentions(context, request.from), Action::kEdit)) {
-        error = error ? error : change.renew_lock();
-        error = error ? error : edit_setting(context, request, found);
+        done = done ? change.renew_lock() : done;
+        done = done ? edit_setting(context, request, found) : done;
     }
-    if (!error && request.position) {
-        error = request.listed == request.to ? Error{} : drop_name_on_host(context, *request.view);
-        error = error ? error : change.run();
+    if (done && request.position) {
+        done = request.listed == request.to ? Result<void>{}
+                                            : drop_name_on_host(context, *request.view);
+        done = done ? change.run() : done;
     }
-    if (!error && changes_hosts(context, request)) {
+    if (done && changes_hosts(context, request)) {
         const std::string path = hosts_path(context);
-        error = replace_host_file(path, new_hosts_text(text_or_empty(path), request));
+        done = totem::host::replace_config_file(path, new_hosts_text(text_or_empty(path), request),
+                                                "pvecm");
     }
-    return error ? error
-                 : membership::rename_durably(context.root + totemctl::health::kStagedHostnamePath,
-                                              context.root + totemctl::health::kHostnamePath);
+    return done ? totem::host::rename_durably(context.root + totemctl::health::kStagedHostnamePath,
+                                              context.root + totemctl::health::kHostnamePath)
+                : done;
 }
 
 }  // namespace
@@ -246,37 +246,38 @@ std::string preview_text(Context& context, const Request& request) {
     return text + paragraphs_text(notes);
 }
 
-Error carry_out_rename(Context& context, const Request& agreed, const std::string& shown) {
+Result<void> carry_out_rename(Context& context, const Request& agreed, const std::string& shown) {
     StagedChange change{context, "rename " + agreed.to};
-    if (change.lock_error()) {
-        return change.lock_error();
+    if (!change.locked()) {
+        return change.locked();
     }
     const auto request = Request::read(context, agreed.to, agreed.from_is_given ? agreed.from : "");
-    Error error = request ? Error{} : request.error();
-    if (!error && request->from == agreed.from) {
-        error = check_rename(context, *request);
+    auto done = request ? Result<void>{} : std::unexpected{request.error()};
+    if (done && request->from == agreed.from) {
+        done = check_rename(context, *request);
     }
-    if (!error && (request->from != agreed.from || preview_text(context, *request) != shown)) {
-        error =
+    if (done && (request->from != agreed.from || preview_text(context, *request) != shown)) {
+        done = std::unexpected{
             "the node or its settings have changed meanwhile, so nothing was changed. Repeat "
-            "the command";
+            "the command"};
     }
-    if (const Error busy = error ? Error{} : try_locks(context, *request)) {
-        error = *busy + "\nNothing was changed. Repeat the command";
+    if (const auto locked = done ? try_locks(context, *request) : Result<void>{}; !locked) {
+        return std::unexpected{locked.error() + "\nNothing was changed. Repeat the command"};
     }
-    error = error || !request->position ? error : plan_config(context, *request, change);
-    error = error ? error : save_backup(context);
-    error = error ? error : stage_host_name(context, *request);
-    if (error) {
-        return error;
+    done = !done || !request->position ? done : plan_config(context, *request, change);
+    done = done ? save_backup(context) : done;
+    done = done ? stage_host_name(context, *request) : done;
+    if (!done) {
+        return done;
     }
     context.host.log("renaming node " + request->from + " to " + request->to + ", by " +
                      context.host.operator_name());
-    if (const Error failure = do_steps(context, *request, change)) {
-        return *failure + "\nThe rename is unfinished. To finish it, run: " + request->command();
+    if (done = do_steps(context, *request, change); !done) {
+        return std::unexpected{
+            done.error() + "\nThe rename is unfinished. To finish it, run: " + request->command()};
     }
     change.finish();
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace pvecm::renaming

@@ -14,7 +14,7 @@ namespace pvecm::renaming {
 
 // Takes the cluster's lock, checks everything again, saves a backup, and does the steps.
 // `shown` is the preview to which the administrator has agreed.
-[[nodiscard]] membership::Error carry_out_rename(Context& context, const Request& agreed,
-                                                 const std::string& shown);
+[[nodiscard]] Result<void> carry_out_rename(Context& context, const Request& agreed,
+                                            const std::string& shown);
 
 }  // namespace pvecm::renaming

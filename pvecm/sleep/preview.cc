@@ -65,10 +65,10 @@ std::string price_text(const Context& context, const SleepState& state,
 
 }  // namespace
 
-std::optional<std::string> sleep_refusal(Context& context, const SleepState& state) {
+Result<void> check_can_sleep(Context& context, const SleepState& state) {
     const auto running = context.cluster.keys("quorum.");
     if (!running) {
-        return running.error().text;
+        return std::unexpected{running.error().text};
     }
     std::string lines = option_refusals(state.file.config().quorum, *running);
     if (state.layout.device_votes != 0 && state.layout.nodes.size() > 2) {
@@ -82,8 +82,8 @@ std::optional<std::string> sleep_refusal(Context& context, const SleepState& sta
         lines +=
             "\n- Install this release on all nodes: a member runs corosync or an older totemd.";
     }
-    return lines.empty() ? std::nullopt
-                         : std::optional("no node of this cluster can sleep yet:" + lines);
+    return lines.empty() ? Result<void>{}
+                         : std::unexpected{"no node of this cluster can sleep yet:" + lines};
 }
 
 std::string sleep_preview(const Context& context, const SleepState& state,

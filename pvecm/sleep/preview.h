@@ -1,7 +1,6 @@
 // What `pvecm sleep` checks and shows before it asks.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,8 +8,8 @@
 
 namespace pvecm {
 
-// Why no node of this cluster can sleep, and what to change: a line for each reason.
-[[nodiscard]] std::optional<std::string> sleep_refusal(Context& context, const SleepState& state);
+// Fails if no node of this cluster can sleep, with a line for each thing to change.
+[[nodiscard]] Result<void> check_can_sleep(Context& context, const SleepState& state);
 
 // The new votes, what they cost, and what runs on `sleeper`. Each line has its end.
 [[nodiscard]] std::string sleep_preview(const Context& context, const SleepState& state,

@@ -10,6 +10,8 @@
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/offline/node_check.h"
 #include "pvecm/remote/node_login.h"
+#include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -40,7 +42,7 @@ std::vector<std::vector<std::string>> words_by_line(const std::filesystem::path&
 // Such as "vm:100, ct:101". In resources.cfg, a line such as "vm: 100" begins each.
 // HA moves no guest that is ignored or disabled.
 std::string ha_guests_of(const Context& context, const std::string& node) {
-    std::string guests;
+    std::vector<std::string> guests;
     std::size_t before_this = 0;
     for (const auto& words : words_by_line(membership::mount_of(context) / "ha/resources.cfg")) {
         if (words.size() == 2 && words[0] == "state" &&
@@ -52,12 +54,12 @@ std::string ha_guests_of(const Context& context, const std::string& node) {
         }
         before_this = guests.size();
         const std::string directory = words[0] == "vm" ? "/qemu-server/" : "/lxc/";
-        if (parse_decimal(words[1]) &&
+        if (totem::parse_number<std::uint64_t>(words[1]) &&
             mount_has(context, ("nodes/" + node).append(directory).append(words[1]) + ".conf")) {
-            guests += (guests.empty() ? "" : ", ") + words[0] + ':' + words[1];
+            guests.push_back(words[0] + ':' + words[1]);
         }
     }
-    return guests;
+    return totem::joined(guests);
 }
 
 // From a line such as "ha: shutdown_policy=migrate". HA takes an unknown policy for its default.

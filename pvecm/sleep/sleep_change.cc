@@ -9,6 +9,7 @@
 #include "pvecm/change/observe.h"
 #include "pvecm/change/review.h"
 #include "pvecm/change/staged_change.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -58,7 +59,7 @@ std::optional<SleepState> state_with_sleepers(Context& context) {
 
 }  // namespace
 
-totem::Result<SleepState> SleepState::read(Context& context) {
+Result<SleepState> SleepState::read(Context& context) {
     auto file = ConfigChange::begin(context);
     auto seen = file ? observe(context, file->config()) : std::unexpected{file.error()};
     if (!seen) {
@@ -76,15 +77,13 @@ totem::Result<SleepState> SleepState::read(Context& context) {
 }
 
 std::string SleepState::votes_text(const change::Layout& votes) const {
-    std::string text;
-    for (const auto& [id, node] : votes.nodes) {
-        text += (text.empty() ? "" : ", ") + names.at(id) + ' ' + std::to_string(node.votes) +
-                (node.asleep ? " (asleep)" : "");
-    }
-    return text;
+    return totem::joined(votes.nodes, ", ", [this](const auto& each) {
+        const auto& [id, node] = each;
+        return names.at(id) + ' ' + std::to_string(node.votes) + (node.asleep ? " (asleep)" : "");
+    });
 }
 
-totem::Result<SleepChange::Step> SleepChange::await_step() {
+Result<SleepChange::Step> SleepChange::await_step() {
     using Clock = std::chrono::steady_clock;
     std::map<change::Obstacle::Kind, Clock::duration> waited;
     for (;;) {
@@ -113,7 +112,7 @@ totem::Result<SleepChange::Step> SleepChange::await_step() {
     }
 }
 
-Error SleepChange::run(std::ostream& progress, Review review) {
+Result<void> SleepChange::run(std::ostream& progress, Review review) {
     const auto unfinished = [this](const std::string& error) {
         return error +
                (wrote_ ? "\nThe change is unfinished. Repeat the command to finish it" : "");
@@ -125,24 +124,24 @@ Error SleepChange::run(std::ostream& progress, Review review) {
         ClusterLock::free_abandoned(change_lock(context_));
         ClusterLock::free_abandoned(config_lock(context_));
         if (!step || !step->write) {
-            return step ? Error{} : unfinished(step.error());
+            return step ? Result<void>{} : std::unexpected{unfinished(step.error())};
         }
         // Only a command that writes takes the lock. It must then read the file again.
         const bool held = lock.has_value();
-        if (Error error =
-                held ? lock->renew_lock() : lock.emplace(context_, "sleep").lock_error()) {
-            return unfinished(*error);
+        if (auto done = held ? lock->renew_lock() : lock.emplace(context_, "sleep").locked();
+            !done) {
+            return std::unexpected{unfinished(done.error())};
         }
         if (!held) {
             continue;
         }
-        if (Error error = review ? std::exchange(review, {})(step->state) : std::nullopt) {
-            return error;
+        if (auto done = review ? std::exchange(review, {})(step->state) : Result<void>{}; !done) {
+            return done;
         }
         edit_sleep_keys(step->state, *step->write);
         const auto written = step->state.file.commit();
         if (!written) {
-            return unfinished(written.error());
+            return std::unexpected{unfinished(written.error())};
         }
         wrote_ = true;
         progress << "version " << written->version << " has the votes "
@@ -151,50 +150,51 @@ Error SleepChange::run(std::ostream& progress, Review review) {
     }
 }
 
-Error check_not_last_awake(Context& context, totem::NodeId node) {
+Result<void> check_not_last_awake(Context& context, totem::NodeId node) {
     const auto state = state_with_sleepers(context);
     if (!state || state->layout.awake() != change::Nodes{node} || state->layout.nodes.size() == 1) {
-        return std::nullopt;
+        return {};
     }
-    return state->names.at(node) + " is the last node that is awake. First start " +
-           names_text(state->layout.sleepers(), state->names) +
-           ", or run pvecm wake for a node that is running. pvecm delnode removes a sleeper for "
-           "good";
+    return std::unexpected{
+        state->names.at(node) + " is the last node that is awake. First start " +
+        names_text(state->layout.sleepers(), state->names) +
+        ", or run pvecm wake for a node that is running. pvecm delnode removes a sleeper for "
+        "good"};
 }
 
-Error make_room_for_votes(Context& context, std::uint32_t votes) {
+Result<void> make_room_for_votes(Context& context, std::uint32_t votes) {
     const change::SleepRequest request{.joining_votes = votes};
     const auto state = state_with_sleepers(context);
     if (!state || sleep_target(state->layout, request, state->seen).node_votes() <=
                       state->layout.node_votes()) {
-        return std::nullopt;
+        return {};
     }
     return SleepChange(context, request).run(context.err);
 }
 
-Error hand_over_votes(Context& context, totem::NodeId node) {
-    if (auto error = check_not_last_awake(context, node)) {
-        return error;
+Result<void> hand_over_votes(Context& context, totem::NodeId node) {
+    if (auto done = check_not_last_awake(context, node); !done) {
+        return done;
     }
     const change::SleepRequest request{.sleeps = node};
     const auto state = state_with_sleepers(context);
     if (!state || same_votes(state->layout, sleep_target(state->layout, request, state->seen))) {
-        return std::nullopt;
+        return {};
     }
     // Where they cannot, the plan of the removal says what is missing.
     const bool refused = std::holds_alternative<change::Refuse>(
         next_sleep_action(state->layout, 0, request, state->seen));
-    return refused ? std::nullopt : SleepChange(context, request).run(context.out);
+    return refused ? Result<void>{} : SleepChange(context, request).run(context.out);
 }
 
-Error fit_keeper_votes(Context& context, std::ostream& progress, totem::NodeId wakes) {
-    const auto error =
-        state_with_sleepers(context)
-            ? SleepChange(context, change::SleepRequest{.wakes = wakes}).run(progress)
-            : std::nullopt;
-    return error ? "the node list is changed, but not the keeper's votes: " +
-                       error->substr(0, error->find('\n')) + "\nTo change them: pvecm wake"
-                 : error;
+Result<void> fit_keeper_votes(Context& context, std::ostream& progress, totem::NodeId wakes) {
+    const auto done = state_with_sleepers(context)
+                          ? SleepChange(context, change::SleepRequest{.wakes = wakes}).run(progress)
+                          : Result<void>{};
+    return done ? done
+                : std::unexpected{"the node list is changed, but not the keeper's votes: " +
+                                  done.error().substr(0, done.error().find('\n')) +
+                                  "\nTo change them: pvecm wake"};
 }
 
 }  // namespace pvecm

@@ -11,7 +11,6 @@
 
 #include "pvecm/change/obstacle_text.h"
 #include "pvecm/config_change.h"
-#include "pvecm/error.h"
 #include "reconfig/change/sleep.h"
 
 namespace pvecm {
@@ -24,7 +23,7 @@ struct SleepState {
     std::map<totem::NodeId, std::uint32_t> positions;  // in the node list
     reconfig::change::Observation seen;
 
-    [[nodiscard]] static totem::Result<SleepState> read(Context& context);
+    [[nodiscard]] static Result<SleepState> read(Context& context);
     // Such as "pve1 1, pve2 1, pve3 3".
     [[nodiscard]] std::string votes_text(const reconfig::change::Layout& votes) const;
 };
@@ -44,11 +43,11 @@ class SleepChange {
         std::optional<reconfig::change::Layout> write;  // absent: nothing is left to do
     };
     // Waits until the next file may be written. It changes nothing.
-    [[nodiscard]] totem::Result<Step> await_step();
+    [[nodiscard]] Result<Step> await_step();
     // Called before the first write, when no other command can change the file any more.
-    using Review = std::function<Error(const SleepState&)>;
+    using Review = std::function<Result<void>(const SleepState&)>;
     // Does all steps, and prints a line for each.
-    [[nodiscard]] Error run(std::ostream& progress, Review review = {});
+    [[nodiscard]] Result<void> run(std::ostream& progress, Review review = {});
 
   private:
     Context& context_;
@@ -57,14 +56,14 @@ class SleepChange {
 };
 
 // The last awake node has the only current files, and so must not leave its sleepers.
-[[nodiscard]] Error check_not_last_awake(Context& context, totem::NodeId node);
+[[nodiscard]] Result<void> check_not_last_awake(Context& context, totem::NodeId node);
 // Before a node is added to a cluster with sleepers: see SleepRequest::joining_votes.
-[[nodiscard]] Error make_room_for_votes(Context& context, std::uint32_t votes);
+[[nodiscard]] Result<void> make_room_for_votes(Context& context, std::uint32_t votes);
 // Before a node is removed from a cluster with sleepers: gives the other awake nodes a majority
 // without it, if they can have one.
-[[nodiscard]] Error hand_over_votes(Context& context, totem::NodeId node);
+[[nodiscard]] Result<void> hand_over_votes(Context& context, totem::NodeId node);
 // After the node list has changed: gives the keeper the votes that it needs now.
-[[nodiscard]] Error fit_keeper_votes(Context& context, std::ostream& progress,
-                                     totem::NodeId wakes = totem::kNoNode);
+[[nodiscard]] Result<void> fit_keeper_votes(Context& context, std::ostream& progress,
+                                            totem::NodeId wakes = totem::kNoNode);
 
 }  // namespace pvecm

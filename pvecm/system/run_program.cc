@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 
+#include "totem/core/text.h"
 #include "totem/net/file_descriptor.h"
 #include "totem/process/child_process.h"
 
@@ -31,12 +32,8 @@ totem::Result<std::string> run_to_end(const std::vector<std::string>& words,
     if (status == 0) {
         return text;
     }
-    std::string command;
-    for (const std::string& word : words) {
-        command += (command.empty() ? "" : " ") + word;
-    }
     text.erase(text.find_last_not_of('\n') + 1);
-    return std::unexpected{"command '" + command + "' failed: " +
+    return std::unexpected{"command '" + totem::joined(words, " ") + "' failed: " +
                            (status ? "exit code " + std::to_string(*status) : "got timeout") +
                            (text.empty() ? "" : "\n") + text};
 }

@@ -55,9 +55,9 @@ std::string unit_of(const DaemonNames& names) {
     return property("LoadState") == "loaded" ? property("Id") : names.other_unit + ".service";
 }
 
-std::optional<std::string> systemctl(const char* verb, const DaemonNames& names) {
+totem::Result<void> systemctl(const char* verb, const DaemonNames& names) {
     const auto done = run_to_end({"systemctl", verb, unit_of(names)}, 2 * kDaemonTimeout);
-    return done ? std::nullopt : std::optional{done.error()};
+    return done ? totem::Result<void>{} : std::unexpected{done.error()};
 }
 
 std::optional<pid_t> pid_of(const DaemonNames& names) {
@@ -131,7 +131,7 @@ std::string lines_from(const std::string& path, off_t offset) {
     return text;
 }
 
-std::optional<std::string> start_directly(const DaemonNames& names, const char* options) {
+totem::Result<void> start_directly(const DaemonNames& names, const char* options) {
     const std::filesystem::path log_path = "/var/log/corosync/" + names.program + ".log";
     // systemd would make these.
     std::error_code ignored;
@@ -142,8 +142,8 @@ std::optional<std::string> start_directly(const DaemonNames& names, const char* 
     const FileDescriptor log(
         ::open(log_path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640));
     if (!log.valid()) {
-        return "cannot open '" + log_path.string() + "' - " +
-               std::generic_category().message(errno);
+        return std::unexpected{"cannot open '" + log_path.string() + "' - " +
+                               std::generic_category().message(errno)};
     }
     const off_t log_start = ::lseek(log.get(), 0, SEEK_END);
     const FileDescriptor nothing(::open("/dev/null", O_RDONLY | O_CLOEXEC));
@@ -155,14 +155,15 @@ std::optional<std::string> start_directly(const DaemonNames& names, const char* 
                                                       .new_session = true,
                                                       .environment = {socket.environment()}});
     if (!child) {
-        return child.error();
+        return std::unexpected{child.error()};
     }
     const auto settled = [&] { return socket.ready() || child->wait({}).has_value(); };
     if (!totem::process::wait_until(settled, kDaemonTimeout) || !socket.ready()) {
-        return "starting " + names.program + " failed" + lines_from(log_path, log_start);
+        return std::unexpected{"starting " + names.program + " failed" +
+                               lines_from(log_path, log_start)};
     }
     child->detach();
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace
@@ -173,9 +174,9 @@ bool is_packaged() {
 
 bool SystemDaemons::is_running(Daemon daemon) { return pid_of(names_of(daemon)).has_value(); }
 
-std::optional<std::string> SystemDaemons::start(Daemon daemon) {
+totem::Result<void> SystemDaemons::start(Daemon daemon) {
     if (is_running(daemon)) {
-        return std::nullopt;
+        return {};
     }
     const DaemonNames names = names_of(daemon);
     if (daemon == Daemon::kLocalFiles || sd_booted() <= 0) {
@@ -187,9 +188,9 @@ std::optional<std::string> SystemDaemons::start(Daemon daemon) {
     return systemctl("start", names);
 }
 
-std::optional<std::string> SystemDaemons::stop(Daemon daemon) {
+totem::Result<void> SystemDaemons::stop(Daemon daemon) {
     const DaemonNames names = names_of(daemon);
-    auto error = sd_booted() > 0 ? systemctl("stop", names) : std::nullopt;
+    auto done = sd_booted() > 0 ? systemctl("stop", names) : totem::Result<void>{};
     // corosync-qdevice fails once its device has left the file. That is no fault to be shown.
     if (daemon == Daemon::kQdevice && sd_booted() > 0) {
         static_cast<void>(systemctl("reset-failed", names));
@@ -197,26 +198,27 @@ std::optional<std::string> SystemDaemons::stop(Daemon daemon) {
     // It may have been started by hand, as `pmxcfs -l` is.
     const auto pid = pid_of(names);
     if (!pid) {
-        return std::nullopt;
+        return {};
     }
-    if (error) {
-        return error;
+    if (!done) {
+        return done;
     }
     if (*pid <= 0 || ::kill(*pid, SIGTERM) != 0 ||
         !totem::process::wait_until([&] { return has_ended(*pid); }, kDaemonTimeout)) {
-        return "cannot stop " + names.program + " (process " + std::to_string(*pid) + ')';
+        return std::unexpected{"cannot stop " + names.program + " (process " +
+                               std::to_string(*pid) + ')'};
     }
-    return std::nullopt;
+    return {};
 }
 
-std::optional<std::string> SystemDaemons::set_enabled(Daemon daemon, bool enabled) {
+totem::Result<void> SystemDaemons::set_enabled(Daemon daemon, bool enabled) {
     return sd_booted() > 0 ? systemctl(enabled ? "enable" : "disable", names_of(daemon))
-                           : std::nullopt;
+                           : totem::Result<void>{};
 }
 
-std::optional<std::string> SystemDaemons::store_backlog() {
+totem::Result<void> SystemDaemons::store_backlog() {
     const auto done = run_to_end({path_of("cfsd"), "--store-backlog"}, 10 * kDaemonTimeout);
-    return done ? std::nullopt : std::optional{done.error()};
+    return done ? totem::Result<void>{} : std::unexpected{done.error()};
 }
 
 }  // namespace pvecm

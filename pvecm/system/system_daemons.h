@@ -10,10 +10,10 @@ namespace pvecm {
 class SystemDaemons final : public Daemons {
   public:
     [[nodiscard]] bool is_running(Daemon daemon) override;
-    [[nodiscard]] std::optional<std::string> start(Daemon daemon) override;
-    [[nodiscard]] std::optional<std::string> stop(Daemon daemon) override;
-    [[nodiscard]] std::optional<std::string> set_enabled(Daemon daemon, bool enabled) override;
-    [[nodiscard]] std::optional<std::string> store_backlog() override;
+    [[nodiscard]] totem::Result<void> start(Daemon daemon) override;
+    [[nodiscard]] totem::Result<void> stop(Daemon daemon) override;
+    [[nodiscard]] totem::Result<void> set_enabled(Daemon daemon, bool enabled) override;
+    [[nodiscard]] totem::Result<void> store_backlog() override;
 };
 
 // Whether this program came with the Debian package, which ships share/quorate/packaged.

@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "pvecm/local_lock.h"
-#include "pvecm/new_file.h"
 #include "tests/pvecm/fakes.h"
 #include "totem/config/load.h"
+#include "totem/host/durable_file.h"
 
 namespace {
 
@@ -236,14 +236,13 @@ TEST_F(PvecmCreate, KeygenNeverReplaces) {
 TEST(PvecmNewFile, IsWholeOrNotThere) {
     const pvecm_test::Directory directory;
     const std::string path = directory / "a/b/file";
-    const auto bytes = [](std::string_view text) { return std::as_bytes(std::span(text)); };
-    EXPECT_EQ(pvecm::create_file(path, 0600, bytes("first")), std::nullopt);
+    EXPECT_TRUE(totem::host::create_file(path, 0600, "first"));
     EXPECT_EQ(mode_of(path), 0600U);
-    EXPECT_EQ(pvecm::create_file(path, 0600, bytes("second")),
+    EXPECT_EQ(totem::host::create_file(path, 0600, "second").error_or(""),
               "cannot create '" + path + "' - File exists");
     EXPECT_EQ(read_file(path), "first");
     EXPECT_EQ(directory.files(), Files{"a/b/file"});
-    pvecm::remove_file(path);
+    totem::host::remove_file(path);
     EXPECT_EQ(directory.files(), Files{});
 }
 

@@ -71,9 +71,10 @@ class FakeCluster final : public pvecm::Cluster {
         }
         return looks > 1 && later ? *later : view;
     }
-    std::optional<pvecm::ClusterError> set_expected(std::uint32_t votes) override {
+    totem::Result<void, pvecm::ClusterError> set_expected(std::uint32_t votes) override {
         set_to = votes;
-        return refusal.empty() ? std::nullopt : std::optional{pvecm::ClusterError{refusal}};
+        return refusal.empty() ? totem::Result<void, pvecm::ClusterError>{}
+                               : std::unexpected{pvecm::ClusterError{refusal}};
     }
 
     totem::Result<pvecm::MapKeys, pvecm::ClusterError> keys(const std::string& prefix) override {
@@ -81,18 +82,18 @@ class FakeCluster final : public pvecm::Cluster {
         std::erase_if(found, [&](const auto& entry) { return !entry.first.starts_with(prefix); });
         return found;
     }
-    std::optional<pvecm::ClusterError> reload() override { return std::nullopt; }
+    totem::Result<void, pvecm::ClusterError> reload() override { return {}; }
     // The records of a totemd that has seen nothing wrong.
     pvecm::MapKeys map{{"stats.diagnosis.records", "quorate-records 1 1\n"},
                        {"stats.diagnosis.present", "withdrawn 1 0 1 peer=1 what=none\n"}};
 
-    std::optional<pvecm::ClusterError> unregister_device() override { return std::nullopt; }
-    std::optional<pvecm::ClusterError> kill_node(totem::NodeId node) override {
+    totem::Result<void, pvecm::ClusterError> unregister_device() override { return {}; }
+    totem::Result<void, pvecm::ClusterError> kill_node(totem::NodeId node) override {
         killed.push_back(node);
-        return std::nullopt;
+        return {};
     }
-    std::optional<pvecm::ClusterError> stay_in_group(std::string_view /*group*/) override {
-        return std::nullopt;
+    totem::Result<void, pvecm::ClusterError> stay_in_group(std::string_view /*group*/) override {
+        return {};
     }
     totem::Result<std::set<totem::NodeId>, pvecm::ClusterError> nodes_in_group(
         std::string_view /*group*/) override {
@@ -154,19 +155,19 @@ class FakeHost final : public pvecm::Host {
 class FakeDaemons final : public pvecm::Daemons {
   public:
     bool is_running(pvecm::Daemon daemon) override { return running.contains(daemon); }
-    std::optional<std::string> start(pvecm::Daemon daemon) override {
+    totem::Result<void> start(pvecm::Daemon daemon) override {
         running.insert(daemon);
-        return std::nullopt;
+        return {};
     }
-    std::optional<std::string> stop(pvecm::Daemon daemon) override {
+    totem::Result<void> stop(pvecm::Daemon daemon) override {
         running.erase(daemon);
-        return std::nullopt;
+        return {};
     }
-    std::optional<std::string> set_enabled(pvecm::Daemon daemon, bool on) override {
+    totem::Result<void> set_enabled(pvecm::Daemon daemon, bool on) override {
         enabled[daemon] = on;
-        return std::nullopt;
+        return {};
     }
-    std::optional<std::string> store_backlog() override { return std::nullopt; }
+    totem::Result<void> store_backlog() override { return {}; }
 
     std::set<pvecm::Daemon> running;
     std::map<pvecm::Daemon, bool> enabled;

@@ -41,12 +41,13 @@ TEST_F(TwoStorages, EachContentTypeOfGuestsCountsAsDisks) {
     const Lines contents{"images", "rootdir", "vm-vol", "iso,vm-state", "iso,\tct-vol"};
     for (const std::string& here : contents) {
         for (const std::string& there : contents) {
-            EXPECT_EQ(
-                verdict(joined({"nfs: a\n", nas, here}, ""), joined({"nfs: b\n", nas, there}, "")),
-                "refused")
+            EXPECT_EQ(verdict(joined(Lines{"nfs: a\n", nas, here}, ""),
+                              joined(Lines{"nfs: b\n", nas, there}, "")),
+                      "refused")
                 << here << ' ' << there;
         }
-        EXPECT_EQ(verdict(joined({"nfs: a\n", nas, here}, ""), "nfs: b\n" + nas + "iso"), "silent");
+        EXPECT_EQ(verdict(joined(Lines{"nfs: a\n", nas, here}, ""), "nfs: b\n" + nas + "iso"),
+                  "silent");
     }
 }
 
@@ -166,7 +167,7 @@ TEST_F(KeepGuests, ARoutedZoneNeedsAllOfTheNodesRouting) {
                          {"sdn/prefix-lists.cfg", "prefix-list: own\n\tentries action=deny\n"}};
     for (const std::string key : {"controller", "secondary-controllers", "fabric", "bridge"}) {
         for (const auto& [path, section] : sections) {
-            SCOPED_TRACE(joined({key, path}));
+            SCOPED_TRACE(joined(Lines{key, path}));
             own = cluster = {{"sdn/vnets.cfg", "vnet: office\n\tzone z\n"},
                              {"sdn/zones.cfg", "evpn: z\n\t" + key + " f\n"}};
             own.insert({{kVm, "net0: virtio=BC:24,bridge=office\n"}, {path, section}});

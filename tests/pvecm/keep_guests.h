@@ -4,14 +4,15 @@
 #include <gtest/gtest.h>
 
 #include "pvecm/guests/plan.h"
+#include "totem/core/text.h"
 
 namespace guests_test {
 
 using pvecm::guests::Arrived;
 using pvecm::guests::Files;
-using pvecm::guests::joined;
 using pvecm::guests::Lines;
 using pvecm::guests::Plan;
+using totem::joined;
 
 inline constexpr const char* kVm = "nodes/new/qemu-server/100.conf";
 inline constexpr const char* kCt = "nodes/new/lxc/99.conf";

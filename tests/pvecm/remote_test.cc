@@ -35,7 +35,7 @@ TEST(RemoteChannel, AnyBytesArriveAfterWhatALoginScriptPrints) {
     const Message message{{"key", bytes}, {"", ""}, {"3:a", "$(reboot)"}};
     auto channel = loop_after("Welcome\nno line end");
     for (const Message& sent : {message, Message{}}) {
-        ASSERT_EQ(channel.send(sent), std::nullopt);
+        ASSERT_TRUE(channel.send(sent));
     }
     EXPECT_EQ(channel.receive(std::chrono::seconds{1}).value(), message);
     EXPECT_EQ(channel.receive(std::chrono::seconds{1}).value(), Message{});

@@ -268,7 +268,7 @@ TEST_F(Rename, MovesFilesIntoADirectoryThatExists) {
     }
     std::stringstream stream;
     pvecm::Context context = program.context_on(stream, stream, stream);
-    EXPECT_EQ(pvecm::renaming::move_node_files(context, "uno", "new"), std::nullopt);
+    EXPECT_EQ(pvecm::renaming::move_node_files(context, "uno", "new").error_or(""), "");
     std::vector<std::string> files = program.directory.files();
     std::erase_if(files, [](const std::string& path) { return !path.starts_with("pve/nodes/"); });
     EXPECT_EQ(files, (std::vector<std::string>{

@@ -23,7 +23,7 @@ struct SleepRefusal : testing::Test {
         write_file(program.config.path(), text);
         const pvecm::SleepState state{
             pvecm::ConfigChange::begin(context).value(), layout, {}, {}, seen};
-        return pvecm::sleep_refusal(context, state).value_or("");
+        return pvecm::check_can_sleep(context, state).error_or("");
     }
     static bool says(const std::string& text, const std::string& words) {
         return text.contains(words);

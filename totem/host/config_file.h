@@ -18,12 +18,12 @@ namespace totem::host {
 [[nodiscard]] std::string backup_path(const std::string& path, std::string_view program);
 
 // Durable on return, unless `wait` has run out. Owner and mode stay, and so does a symbolic link at
-// `path`. Returns a line for the log, or an empty string on success.
-[[nodiscard]] std::string replace_config_file(const std::string& path, std::string_view text,
-                                              std::string_view program, SyncWait wait = {});
+// `path`. The error is a line for the log.
+[[nodiscard]] Result<void> replace_config_file(const std::string& path, std::string_view text,
+                                               std::string_view program, SyncWait wait = {});
 
-// Stores `text` as `copy`, with the owner and mode of `path`. Returns the same.
-[[nodiscard]] std::string save_config_copy(const std::string& path, const std::string& copy,
-                                           std::string_view text, SyncWait wait = {});
+// Stores `text` as `copy`, with the owner and mode of `path`.
+[[nodiscard]] Result<void> save_config_copy(const std::string& path, const std::string& copy,
+                                            std::string_view text, SyncWait wait = {});
 
 }  // namespace totem::host

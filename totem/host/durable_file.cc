@@ -2,9 +2,12 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <cstdlib>
 #include <fcntl.h>
+#include <filesystem>
 #include <future>
 #include <sys/stat.h>
+#include <system_error>
 #include <thread>
 #include <unistd.h>
 
@@ -12,6 +15,8 @@
 #include "totem/net/file_descriptor.h"
 
 namespace totem::host {
+
+namespace fs = std::filesystem;
 
 namespace {
 
@@ -30,50 +35,128 @@ bool sync_within(int fd, SyncWait wait) {
     return errno == 0;
 }
 
+// The owner first: a change of it takes bits of the mode away.
+bool fill_and_sync(int fd, std::span<const std::byte> bytes, const FileAccess& access,
+                   SyncWait wait = {}) {
+    return ::fchown(fd, access.user, access.group) == 0 && ::fchmod(fd, access.mode) == 0 &&
+           net::write_all(fd, bytes) && sync_within(fd, wait);
+}
+
+std::unexpected<std::string> cannot(const std::string& verb, const std::string& path, int error) {
+    return std::unexpected{"cannot " + verb + " '" + path + "' - " +
+                           std::generic_category().message(error)};
+}
+
+Result<void> sync_or_explain(const std::string& path) {
+    const auto synced = sync_path(path);
+    return synced ? Result<void>{} : cannot("sync", path, synced.error());
+}
+
 }  // namespace
 
-int write_synced(const std::string& path, std::string_view text, const FileAccess& access,
-                 SyncWait wait) {
+Result<void, int> write_synced(const std::string& path, std::string_view text,
+                               const FileAccess& access, SyncWait wait) {
     constexpr mode_t kForOwner = 0600;
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) {
-        return errno;
+        return std::unexpected{errno};
     }
     const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, kForOwner);
     if (fd < 0) {
-        return errno;
+        return std::unexpected{errno};
     }
-    // The owner first: a change of it takes bits of the mode away.
-    const bool written = ::fchown(fd, access.user, access.group) == 0 &&
-                         ::fchmod(fd, access.mode) == 0 && net::write_all(fd, text) &&
-                         sync_within(fd, wait);
-    const int error = written ? 0 : errno;
+    const auto written =
+        with_errno(fill_and_sync(fd, std::as_bytes(std::span(text)), access, wait));
     ::close(fd);
     if (!written) {
         ::unlink(path.c_str());
     }
-    return error;
+    return written;
 }
 
-int sync_path(const std::string& path, SyncWait wait) {
+Result<void, int> sync_path(const std::string& path, SyncWait wait) {
     const net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    return file.valid() && sync_within(file.get(), wait) ? 0 : errno;
+    return with_errno(file.valid() && sync_within(file.get(), wait));
 }
 
-int sync_directory_of(const std::string& path, SyncWait wait) {
+Result<void, int> sync_directory_of(const std::string& path, SyncWait wait) {
     return sync_path(path.substr(0, path.rfind('/') + 1) + '.', wait);
 }
 
-int replace_durably(const std::string& path, std::string_view text, const FileAccess& access) {
+Result<void, int> replace_durably(const std::string& path, std::string_view text,
+                                  const FileAccess& access) {
     const std::string fresh = path + ".new";
-    if (const int error = write_synced(fresh, text, access)) {
-        return error;
+    if (const auto written = write_synced(fresh, text, access); !written) {
+        return written;
     }
-    if (std::rename(fresh.c_str(), path.c_str()) != 0) {
-        const int error = errno;
+    if (const auto renamed = with_errno(std::rename(fresh.c_str(), path.c_str()) == 0); !renamed) {
         ::unlink(fresh.c_str());
-        return error;
+        return renamed;
     }
     return sync_directory_of(path);
+}
+
+Result<void> create_file(const std::string& path, mode_t mode, std::span<const std::byte> bytes) {
+    const fs::path parent = fs::path(path).parent_path();
+    const std::string directory = parent.empty() ? "." : parent.string();
+    std::error_code error;
+    if (fs::create_directories(directory, error); error) {
+        return cannot("create directory", directory, error.value());
+    }
+    std::string draft = path + ".XXXXXX";
+    const int fd = ::mkostemp(draft.data(), O_CLOEXEC);
+    const auto linked = with_errno(fd >= 0 && fill_and_sync(fd, bytes, {.mode = mode}) &&
+                                   ::link(draft.c_str(), path.c_str()) == 0);
+    if (fd >= 0) {
+        ::unlink(draft.c_str());
+        ::close(fd);
+    }
+    if (!linked) {
+        return cannot("create", path, linked.error());
+    }
+    if (const auto synced = sync_path(directory); !synced) {
+        remove_file(path);
+        return cannot("sync directory", directory, synced.error());
+    }
+    return {};
+}
+
+Result<void> overwrite_file(const std::string& path, mode_t mode, std::string_view text) {
+    const std::string temporary = path + ".pvecm-new";
+    remove_file(temporary);
+    const auto created = create_file(temporary, mode, text);
+    return created ? rename_durably(temporary, path) : created;
+}
+
+Result<void> rename_durably(const std::string& from, const std::string& to) {
+    std::error_code error;
+    fs::rename(from, to, error);
+    return error ? cannot("rename", from, error.value())
+                 : sync_or_explain(fs::path(to).parent_path());
+}
+
+Result<void> copy_durably(const std::string& from, const std::string& to) {
+    std::error_code error;
+    if (!fs::exists(from, error)) {
+        return {};
+    }
+    const fs::path directory = fs::path(to).parent_path();
+    fs::create_directories(directory, error);
+    fs::copy_file(from, to, error);
+    const auto copied = error ? cannot("write", to, error.value()) : sync_or_explain(to);
+    return copied ? sync_or_explain(directory) : copied;
+}
+
+Result<void> remove_durably(const std::string& path) {
+    std::error_code error;
+    if (fs::remove(path, error)) {
+        return sync_or_explain(fs::path(path).parent_path());
+    }
+    return error ? cannot("remove", path, error.value()) : Result<void>{};
+}
+
+void remove_file(const std::string& path) noexcept {
+    ::unlink(path.c_str());
+    static_cast<void>(sync_directory_of(path));
 }
 
 }  // namespace totem::host

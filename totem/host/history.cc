@@ -77,18 +77,19 @@ History read_history(const std::string& state_directory) {
     return history;
 }
 
-std::string record_history(const std::string& state_directory, History choice) {
+Result<void> record_history(const std::string& state_directory, History choice) {
     if (choice == History::kNone || recorded(state_directory) == choice) {
         return {};
     }
     const std::string path = record_path(state_directory);
-    const int error = replace_durably(path, record_text(choice) + '\n', {});
-    if (error == 0) {
+    const auto written = replace_durably(path, record_text(choice) + '\n', {});
+    if (written) {
         return {};
     }
-    return "Cannot write " + path + ": " + std::generic_category().message(error) +
-           ". The next start may assume other values for transport and secauth; write both lines "
-           "in section totem";
+    return std::unexpected{
+        "Cannot write " + path + ": " + std::generic_category().message(written.error()) +
+        ". The next start may assume other values for transport and secauth; write both lines "
+        "in section totem"};
 }
 
 config::LoadResult parse_on_host(std::string_view text, std::string_view file_name,

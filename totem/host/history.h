@@ -9,15 +9,16 @@
 
 #include "totem/config/cluster_config.h"
 #include "totem/config/load.h"
+#include "totem/core/result.h"
 
 namespace totem::host {
 
 [[nodiscard]] config::History read_history(const std::string& state_directory);
 
 // Durable on return; does nothing for History::kNone or when the choice is already recorded.
-// Returns a line for the log, or an empty string on success.
-[[nodiscard]] std::string record_history(const std::string& state_directory,
-                                         config::History choice);
+// The error is a line for the log.
+[[nodiscard]] Result<void> record_history(const std::string& state_directory,
+                                          config::History choice);
 
 // config::parse() with the history of the state directory that the text names, below `root`.
 [[nodiscard]] config::LoadResult parse_on_host(std::string_view text, std::string_view file_name,

@@ -275,8 +275,8 @@ std::optional<std::string> replace_metrics_file(const std::string& name, const s
     if (!std::filesystem::is_directory(path.parent_path(), error)) {
         return "--output '" + name + "': its directory does not exist";
     }
-    if (const int failed = totem::host::replace_durably(path, text, {})) {
-        return "cannot write '" + name + "' - " + std::generic_category().message(failed);
+    if (const auto written = totem::host::replace_durably(path, text, {}); !written) {
+        return "cannot write '" + name + "' - " + std::generic_category().message(written.error());
     }
     return std::nullopt;
 }

@@ -133,10 +133,11 @@ bool Delivery::poll() {
     }
     if (errors_.empty()) {
         ::unlink(health::kNotifyErrorsFile);
-    } else if (const int error =
-                   totem::host::replace_durably(health::kNotifyErrorsFile, errors_, {})) {
+    } else if (const auto written =
+                   totem::host::replace_durably(health::kNotifyErrorsFile, errors_, {});
+               !written) {
         std::cerr << "cannot write " << health::kNotifyErrorsFile << ": "
-                  << std::generic_category().message(error) << '\n';
+                  << std::generic_category().message(written.error()) << '\n';
     }
     return true;
 }

@@ -16,8 +16,9 @@ namespace {
 int sync_config_file(const std::string& path) {
     std::error_code unresolved;
     const std::string real = std::filesystem::canonical(path, unresolved).string();
-    int error = unresolved ? unresolved.value() : host::sync_path(real);
-    error = error != 0 ? error : host::sync_directory_of(real);
+    auto synced = unresolved ? std::unexpected{unresolved.value()} : host::sync_path(real);
+    synced = synced ? host::sync_directory_of(real) : synced;
+    const int error = synced.error_or(0);
     return error == EINVAL ? 0 : error;  // a filesystem without syncs, such as squashfs
 }
 

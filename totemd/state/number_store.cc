@@ -35,7 +35,7 @@ bool overwrite_number(const NumberFile& where, std::uint64_t number) {
     // The directory too: the rename that made this file may not have been synced.
     return file.valid() && ::fstat(file.get(), &status) == 0 && status.st_size == size &&
            ::pwrite(file.get(), &number, where.bytes, 0) == size && ::fsync(file.get()) == 0 &&
-           host::sync_path(where.directory) == 0;
+           host::sync_path(where.directory);
 }
 
 }  // namespace
@@ -67,7 +67,8 @@ Result<std::uint64_t> read_number(const NumberFile& where) {
 
 int write_number(const NumberFile& where, std::uint64_t number) {
     const auto bytes = std::bit_cast<std::array<char, sizeof number>>(number);
-    return host::replace_durably(where.path(), {bytes.data(), where.bytes}, {.mode = 0700});
+    return host::replace_durably(where.path(), {bytes.data(), where.bytes}, {.mode = 0700})
+        .error_or(0);
 }
 
 NumberStore::NumberStore(NumberFile file, Done done, Warn warn, Prepare prepare)

@@ -17,7 +17,7 @@ void RecordsStore::write(std::string text) {
         if (std::exchange(*keep_old, false)) {
             std::rename(path.c_str(), old_path(path).c_str());
         }
-        return host::replace_durably(path, text, {.mode = 0600});
+        return host::replace_durably(path, text, {.mode = 0600}).error_or(0);
     });
 }
 

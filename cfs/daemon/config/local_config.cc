@@ -48,11 +48,12 @@ void LocalConfig::poll(const TreeView& tree, bool last) {
     } else if (file && file != before) {
         install();
     } else if (file != before) {
-        if (const int error =
-                totem::host::replace_durably(removed_path_, text_of(*before), {.mode = 0600})) {
+        if (const auto kept =
+                totem::host::replace_durably(removed_path_, text_of(*before), {.mode = 0600});
+            !kept) {
             log_->write(Severity::kError, "CFS",
                         "cannot write " + removed_path_ + ": " +
-                            std::generic_category().message(error) +
+                            std::generic_category().message(kept.error()) +
                             ". To separate this node, also remove " + target_.path);
         }
     }

@@ -40,14 +40,14 @@ TakeoverFiles::Problem unless(bool done, const std::string& path, std::string_vi
 // A missing file is no failure.
 bool move_durably(const std::string& from, const std::string& to) {
     return !path_exists(from) ||
-           (std::rename(from.c_str(), to.c_str()) == 0 && totem::host::sync_directory_of(to) == 0 &&
-            totem::host::sync_directory_of(from) == 0);
+           (std::rename(from.c_str(), to.c_str()) == 0 && totem::host::sync_directory_of(to) &&
+            totem::host::sync_directory_of(from));
 }
 
 TakeoverFiles::Problem unlink_durably(const std::string& path) {
-    return unless(!path_exists(path) ||
-                      (::unlink(path.c_str()) == 0 && totem::host::sync_directory_of(path) == 0),
-                  path, "cannot be removed");
+    return unless(
+        !path_exists(path) || (::unlink(path.c_str()) == 0 && totem::host::sync_directory_of(path)),
+        path, "cannot be removed");
 }
 
 // A line of the note of an unfinished stop: inode number, size and mtime, then the ctime.
@@ -225,14 +225,15 @@ TakeoverFiles::Problem TakeoverFiles::write_record(const TakeoverRecord& record)
         "# What cfsd has seen of config.db, so that it imports it only once. See cfsd(8).\nevent=" +
         record.event + "\ndigest=" + record.digest + "\nstamp=" + record.stamp +
         "\nexported=" + record.exported + '\n';
-    errno = totem::host::replace_durably(record_, text, {.mode = 0600});
+    errno = totem::host::replace_durably(record_, text, {.mode = 0600}).error_or(0);
     return unless(errno == 0, record_, "cannot be written");
 }
 
 TakeoverFiles::Problem TakeoverFiles::remove_record() const { return unlink_durably(record_); }
 
 TakeoverFiles::Problem TakeoverFiles::record_stop(const TreeView& tree) const {
-    errno = totem::host::replace_durably(stop_, stored_fingerprint_of(tree), {.mode = 0600});
+    errno = totem::host::replace_durably(stop_, stored_fingerprint_of(tree), {.mode = 0600})
+                .error_or(0);
     return unless(errno == 0, stop_, "cannot be written");
 }
 
@@ -249,7 +250,9 @@ TakeoverFiles::Problem TakeoverFiles::record_unfinished_stop() const {
 
 TakeoverFiles::Problem TakeoverFiles::store_unfinished_stop() const {
     const auto text = totem::process::read_file(unfinished_);
-    errno = text ? totem::host::replace_durably(stored_unfinished_, *text, {.mode = 0600}) : 0;
+    errno =
+        text ? totem::host::replace_durably(stored_unfinished_, *text, {.mode = 0600}).error_or(0)
+             : 0;
     return unless(errno == 0, stored_unfinished_, "cannot be written");
 }
 
@@ -291,7 +294,7 @@ TakeoverFiles::Problem TakeoverFiles::stage(State& imported) const {
 
 TakeoverFiles::Problem TakeoverFiles::install_staged() const {
     return unless(std::rename(staged_.c_str(), database_.c_str()) == 0 &&
-                      totem::host::sync_directory_of(database_) == 0,
+                      totem::host::sync_directory_of(database_),
                   database_, "cannot be put in place");
 }
 

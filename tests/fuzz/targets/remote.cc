@@ -36,7 +36,7 @@ Buffer sent(const std::vector<Message>& messages) {
     const int descriptor = file.get();
     Channel channel({}, std::move(file));
     for (const Message& message : messages) {
-        TOTEM_CHECK(!channel.send(message));
+        TOTEM_CHECK(channel.send(message).has_value());
     }
     Buffer stream(static_cast<std::size_t>(::lseek(descriptor, 0, SEEK_CUR)));
     TOTEM_CHECK(::pread(descriptor, stream.data(), stream.size(), 0) == std::ssize(stream));

@@ -29,24 +29,24 @@ class DurableFile : public ::testing::Test {
 };
 
 TEST_F(DurableFile, ReplacesContentAndModeAndDoesNotFollowALeftoverLink) {
-    ASSERT_EQ(replace_durably(path, "old", {}), 0);
+    ASSERT_TRUE(replace_durably(path, "old", {}));
     fs::create_symlink(directory + "/other", path + ".new");
-    ASSERT_EQ(replace_durably(path, "new", {.mode = 0600}), 0);
+    ASSERT_TRUE(replace_durably(path, "new", {.mode = 0600}));
     EXPECT_EQ(text_of(path), "new");
     EXPECT_EQ(fs::status(path).permissions(), fs::perms{0600});
     EXPECT_EQ(std::distance(fs::directory_iterator(directory), {}), 1);
 }
 
 TEST_F(DurableFile, AFailedWriteKeepsTheOldContent) {
-    ASSERT_EQ(replace_durably(path, "old", {}), 0);
+    ASSERT_TRUE(replace_durably(path, "old", {}));
     fs::create_directory(path + ".new");
-    EXPECT_EQ(replace_durably(path, "new", {}), EISDIR);
+    EXPECT_EQ(replace_durably(path, "new", {}).error_or(0), EISDIR);
     EXPECT_EQ(text_of(path), "old");
 }
 
 TEST_F(DurableFile, AFailedRenameLeavesNoTemporaryFile) {
     fs::create_directory(path);
-    EXPECT_EQ(replace_durably(path, "new", {}), EISDIR);
+    EXPECT_EQ(replace_durably(path, "new", {}).error_or(0), EISDIR);
     EXPECT_FALSE(fs::exists(path + ".new"));
 }
 

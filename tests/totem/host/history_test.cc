@@ -61,13 +61,15 @@ TEST_F(StateDirectory, TotemdsOwnRingIdIsNoSignOfCorosync) {
 
 TEST_F(StateDirectory, TheRecordedChoiceOutlivesTheRingId) {
     ring_id("1", 48, 0600);
-    EXPECT_EQ(record_history(directory, History::kCorosync2), "");
+    EXPECT_TRUE(record_history(directory, History::kCorosync2));
     EXPECT_EQ(read_history(directory), History::kCorosync2);
     ring_id("1", kFromTheClock, 0700);
-    EXPECT_EQ(record_history(directory, History::kCorosync3), "");
-    EXPECT_EQ(record_history(directory, History::kNone), "");
+    EXPECT_TRUE(record_history(directory, History::kCorosync3));
+    EXPECT_TRUE(record_history(directory, History::kNone));
     EXPECT_EQ(read_history(directory), History::kCorosync3);
-    EXPECT_TRUE(record_history(root + "/missing", History::kCorosync2).starts_with("Cannot write"));
+    EXPECT_TRUE(record_history(root + "/missing", History::kCorosync2)
+                    .error_or("")
+                    .starts_with("Cannot write"));
 }
 
 TEST_F(StateDirectory, IsTheOneThatTheFileNames) {
