@@ -35,6 +35,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "totem/core/text.h"
+
 namespace {
 
 namespace fs = std::filesystem;
@@ -95,7 +97,7 @@ void create(const std::string& path, const std::string& data) {
 
 void replace(const std::string& path, const std::string& data) {
     // Proxmox's name. Its writers are processes; of a thread, FUSE reports the thread's id.
-    const std::string temporary = path + ".tmp." + std::to_string(::gettid());
+    const std::string temporary = totem::text("{}.tmp.{}", path, ::gettid());
     create(temporary, data);
     if (::rename(temporary.c_str(), path.c_str()) != 0) {
         fail("rename " + path);
@@ -103,7 +105,7 @@ void replace(const std::string& path, const std::string& data) {
 }
 
 std::string content(std::size_t bytes, std::uint64_t number) {
-    std::string data = std::to_string(number) + " ";
+    std::string data = totem::text("{} ", number);
     data.resize(bytes, static_cast<char>('a' + number % 26));
     return data;
 }
@@ -194,7 +196,7 @@ std::size_t run(const Row& row, double seconds,
 std::uint64_t bytes_written(const std::vector<int>& pids) {
     std::uint64_t sum = 0;
     for (const int pid : pids) {
-        std::ifstream in("/proc/" + std::to_string(pid) + "/io");
+        std::ifstream in(totem::text("/proc/{}/io", pid));
         std::string name;
         std::uint64_t value = 0;
         while (in >> name >> value) {
@@ -208,18 +210,18 @@ void one_caller(const Options& options, const std::string& place, std::size_t by
     const std::string path = place + "/one";
     Row row{"create", bytes, 1};
     run(row, options.seconds, [&](std::size_t, std::uint64_t number) {
-        create(path + std::to_string(number), content(bytes, number));
+        create(totem::text("{}{}", path, number), content(bytes, number));
     });
     row.what = "unlink";
     std::uint64_t files = 0;
-    while (fs::exists(path + std::to_string(files))) {
+    while (fs::exists(totem::text("{}{}", path, files))) {
         ++files;
     }
     const auto start = Clock::now();
     Samples samples;
     for (std::uint64_t number = 0; number < files; ++number) {
         const auto before = Clock::now();
-        fs::remove(path + std::to_string(number));
+        fs::remove(totem::text("{}{}", path, number));
         samples.push_back(Microseconds(Clock::now() - before).count());
     }
     print(row, Clock::now() - start, std::move(samples));
@@ -242,7 +244,7 @@ void many_writers(const Options& options, const std::string& place, bool own_dir
     };
     for (const std::size_t writers : options.writers) {
         for (std::size_t writer = 0; own_directories && writer < writers; ++writer) {
-            fs::create_directory(place + "/d" + std::to_string(writer));
+            fs::create_directory(totem::text("{}/d{}", place, writer));
         }
         const Row row{own_directories ? "own dir" : "one dir", 4096, writers};
         const std::uint64_t before = bytes_written(options.pids);
@@ -332,7 +334,7 @@ void measure(const Options& options) {
         many_writers(options, kept, true);
         return;
     }
-    const std::string name = "files_bench." + std::to_string(::getpid());
+    const std::string name = totem::text("files_bench.{}", ::getpid());
     const std::string place = options.directory + "/" + name;
     fs::create_directory(place);
     for (const std::size_t bytes : options.sizes) {

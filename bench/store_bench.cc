@@ -19,6 +19,7 @@
 #include "cfs/core/tree/operation_codec.h"
 #include "cfs/core/tree/state.h"
 #include "cfs/store/sqlite_store.h"
+#include "totem/core/text.h"
 
 namespace {
 
@@ -57,8 +58,8 @@ class Writers {
     }
 
   private:
-    std::string_view temporary(std::size_t i) { return name_ = "f" + std::to_string(i) + ".tmp"; }
-    std::string_view final_name(std::size_t i) { return other_ = "f" + std::to_string(i); }
+    std::string_view temporary(std::size_t i) { return name_ = totem::text("f{}.tmp", i); }
+    std::string_view final_name(std::size_t i) { return other_ = totem::text("f{}", i); }
 
     // As an operation goes: to bytes, from bytes, into the state.
     cfs::Inode apply(cfs::Change change) {

@@ -2,6 +2,7 @@
 #include "health/checks.h"
 #include "health/timeline.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace health {
 
@@ -185,7 +186,7 @@ std::string restart_with_fetched_file(const Facts& facts, const std::string& sou
 }
 
 std::string rival_copy_path(const Facts& facts, const StaleConfig& replaced) {
-    return facts.config.path + ".rival-" + std::to_string(replaced.version.value_or(0));
+    return totem::text("{}.rival-{}", facts.config.path, replaced.version.value_or(0));
 }
 
 Step apply_backup(const Facts& facts, bool offline) {

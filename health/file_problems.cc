@@ -4,6 +4,7 @@
 #include "health/checks.h"
 #include "health/flaps.h"
 #include "health/timeline.h"
+#include "totem/core/text.h"
 
 namespace health {
 
@@ -248,13 +249,13 @@ class FileCheck {
     [[nodiscard]] std::vector<Step> common_remedy(const ReplicaFacts& replica) const {
         const auto keep = [this](NodeId node) {
             return std::vector<Step>{
-                {facts_->self, "pvecm conflict keep " + std::to_string(raw(node))}};
+                {facts_->self, totem::text("pvecm conflict keep {}", raw(node))}};
         };
         const std::string& reason = replica.reason;
         if (reason == "conflict" && !replica.waiting_for.empty()) {
             return keep(replica.waiting_for.front());
         }
-        if (std::ranges::count(kTooFew, reason) == 0) {
+        if (!std::ranges::contains(kTooFew, reason)) {
             return {};
         }
         std::vector<Step> steps;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "health/event.h"
+#include "totem/core/text.h"
 
 namespace health {
 
@@ -72,8 +73,8 @@ struct LoadFacts {
     // A daemon that spins, and the program that asks it, do not make a host overloaded.
     [[nodiscard]] bool is_overload() const { return tasks > processors + 1; }
     [[nodiscard]] std::string text() const {
-        return std::to_string(tasks) + " on " + std::to_string(processors) +
-               (processors == 1 ? " processor" : " processors");
+        return totem::text("{} on {}{}", tasks, processors,
+                           processors == 1 ? " processor" : " processors");
     }
 };
 

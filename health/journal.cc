@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace health {
 
@@ -69,7 +70,7 @@ void Journal::add(const Event& event) {
 }
 
 std::string Journal::text() const {
-    std::string text = std::string(kHeader) + std::to_string(raw(self_)) + '\n' + displaced_start_;
+    std::string text = totem::text("{}{}\n{}", kHeader, raw(self_), displaced_start_);
     text.reserve(text.size() + own_.bytes + others_.bytes);
     for (const Queue* queue : {&own_, &others_}) {
         for (const Entry& entry : queue->entries) {

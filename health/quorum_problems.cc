@@ -2,6 +2,7 @@
 #include <array>
 
 #include "health/checks.h"
+#include "totem/core/text.h"
 
 namespace health {
 
@@ -19,7 +20,7 @@ bool lacks_only_device(const Facts& facts) {
     }
     return facts.absent().empty() || self->device == Device::kWaiting ||
            (device_daemon_is_unneeded(facts) &&
-            std::ranges::count(facts.nodes, Device::kVotes, &NodeFacts::device) != 0);
+            std::ranges::contains(facts.nodes, Device::kVotes, &NodeFacts::device));
 }
 
 // The votes of a device stay expected while it does not vote. Without our pvecm, no command removes
@@ -35,7 +36,7 @@ Step override_step(const Facts& facts) {
     }
     const std::int64_t wanted = std::max(votes.expected - votes.device, votes.device + 1);
     return {facts.self,
-            "corosync-quorumtool -v " + std::to_string(self->votes + wanted - votes.present)};
+            totem::text("corosync-quorumtool -v {}", self->votes + wanted - votes.present)};
 }
 
 // A member that runs another file may have its votes from there.
@@ -122,8 +123,9 @@ void check_votes(const Facts& facts, Findings& found) {
 }  // namespace
 
 Step expect_votes(const Facts& facts, NodeId node, std::int64_t votes) {
-    return {node, (facts.has_pvecm ? "pvecm expected " : "corosync-quorumtool -e ") +
-                      std::to_string(votes)};
+    return {node,
+            totem::text("{}{}", facts.has_pvecm ? "pvecm expected " : "corosync-quorumtool -e ",
+                        votes)};
 }
 
 bool missing_may_be_off(const Facts& facts, const Findings& found) {
@@ -132,7 +134,7 @@ bool missing_may_be_off(const Facts& facts, const Findings& found) {
     return !missing.empty() && passes_own_checks(facts, found) &&
            std::ranges::all_of(missing, [&](NodeId node) {
                return std::ranges::any_of(found, [&](const Finding& finding) {
-                   return std::ranges::count(kUnheard, finding.cause) != 0 &&
+                   return std::ranges::contains(kUnheard, finding.cause) &&
                           (contains(finding.nodes, node) || contains(finding.others, node));
                });
            });

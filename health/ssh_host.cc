@@ -1,6 +1,7 @@
 #include "health/ssh_host.h"
 
 #include "health/daemon_report.h"
+#include "totem/core/text.h"
 
 namespace health {
 
@@ -11,7 +12,7 @@ std::string network_of_own_name(const Facts& facts, const Settings& ring) {
     const std::string prefix = address_setting(facts.self);
     for (const auto& [name, address] : ring) {
         if (name.starts_with(prefix) &&
-            std::ranges::count(facts.host.logins.own_addresses, address) != 0) {
+            std::ranges::contains(facts.host.logins.own_addresses, address)) {
             return name.substr(prefix.size());
         }
     }
@@ -30,7 +31,7 @@ std::string ssh_host(const Facts& facts, NodeId node, const Settings& ring) {
     }
     // An outdated file may not list that node.
     const NodeFacts* listed = facts.find(node);
-    return listed == nullptr ? "ADDRESS_OF_NODE_" + std::to_string(raw(node)) : listed->address;
+    return listed == nullptr ? totem::text("ADDRESS_OF_NODE_{}", raw(node)) : listed->address;
 }
 
 }  // namespace

@@ -169,7 +169,7 @@ Findings reboot_obstacles(const Facts& facts) {
 
 // No warning speaks against the restart that a problem asks for.
 void check_reboot(const Facts& facts, Findings& found) {
-    const bool restart_mends = std::ranges::count(found, "addresses", &Finding::variant) != 0;
+    const bool restart_mends = std::ranges::contains(found, "addresses", &Finding::variant);
     for (const Finding& obstacle : reboot_obstacles(facts)) {
         if (!restart_mends || obstacle.variant != "settings") {
             found.push_back(obstacle);

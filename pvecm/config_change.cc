@@ -280,8 +280,8 @@ Result<WrittenConfig> ConfigChange::write(std::uint64_t above,
     if (!replaced) {
         return std::unexpected{replaced.error()};
     }
-    context_->host.log("corosync.conf version " + std::to_string(written->version) +
-                       " written by " + context_->host.operator_name());
+    context_->host.log(totem::text("corosync.conf version {} written by {}", written->version,
+                                   context_->host.operator_name()));
     return written;
 }
 

@@ -21,8 +21,8 @@ std::vector<ListedNode> missing_nodes(const View& view) {
 
 std::string to_string(const std::vector<ListedNode>& nodes) {
     return totem::joined(nodes, ", ", [](const ListedNode& node) {
-        return (node.name.empty() ? node.address : node.name) + " (node " +
-               std::to_string(totem::raw(node.id)) + ", " + votes_text(node.votes) + ')';
+        return totem::text("{} (node {}, {})", node.name.empty() ? node.address : node.name,
+                           totem::raw(node.id), votes_text(node.votes));
     });
 }
 
@@ -32,11 +32,14 @@ std::string lowered_votes_text(const View& view) {
     if (!view.votequorum || missing.empty() || in_force >= view.configured_votes) {
         return {};
     }
-    return "\nLowered expected votes\n----------------------\n"
-           "Configured votes: " +
-           std::to_string(view.configured_votes) +
-           "\nIn force:         " + std::to_string(in_force) +
-           "\nUntil return of:  " + to_string(missing) + '\n';
+    return totem::text(
+        "\n"
+        "Lowered expected votes\n"
+        "----------------------\n"
+        "Configured votes: {}\n"
+        "In force:         {}\n"
+        "Until return of:  {}\n",
+        view.configured_votes, in_force, to_string(missing));
 }
 
 totem::Result<void> check_expected_votes(const View& view, std::uint32_t votes) {
@@ -48,10 +51,10 @@ totem::Result<void> check_expected_votes(const View& view, std::uint32_t votes) 
     }
     if (votes < sums.total) {
         const bool device = (sums.flags & totemctl::kDeviceCastsVote) != 0;
-        return std::unexpected{"expecting " + votes_text(votes) + " would be fewer than the " +
-                               std::to_string(sums.total) + " that are present" +
-                               (device ? ", the quorum device's among them" : "") + ": expect " +
-                               std::to_string(sums.total) + " or more"};
+        return std::unexpected{totem::text(
+            "expecting {} would be fewer than the {} that are present{}: expect {} or more",
+            votes_text(votes), sums.total, device ? ", the quorum device's among them" : "",
+            sums.total)};
     }
     // The votes of a device stay expected while it does not vote.
     const auto self = std::ranges::find(view.members, view.self, &Member::id);
@@ -69,13 +72,12 @@ totem::Result<void> check_expected_votes(const View& view, std::uint32_t votes) 
         return {};
     }
     const std::uint64_t most = totem::Votes::highest_total_for(sums.total);
-    return std::unexpected{"expecting " + votes_text(votes) + " would need " +
-                           std::to_string(needed) + " present for quorum, and here there " +
-                           (sums.total == 1 ? "is " : "are ") + std::to_string(sums.total) +
-                           (most == 0
-                                ? std::string{}
-                                : ": expect " + std::to_string(sums.total) +
-                                      (most == sums.total ? "" : " to " + std::to_string(most)))};
+    return std::unexpected{totem::text(
+        "expecting {} would need {} present for quorum, and here there {}{}{}", votes_text(votes),
+        needed, sums.total == 1 ? "is " : "are ", sums.total,
+        most == 0 ? std::string{}
+                  : totem::text(": expect {}{}", sums.total,
+                                most == sums.total ? "" : totem::text(" to {}", most)))};
 }
 
 }  // namespace pvecm

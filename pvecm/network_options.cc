@@ -4,6 +4,8 @@
 #include <map>
 #include <ostream>
 
+#include "totem/core/text.h"
+
 namespace pvecm {
 
 namespace {
@@ -14,7 +16,7 @@ using totem::config::IpAddress;
 using Texts = std::map<unsigned, std::string>;  // addresses by network
 
 std::string option(const char* head, unsigned number, const char* tail = "_addr") {
-    return head + std::to_string(number) + tail;
+    return totem::text("{}{}{}", head, number, tail);
 }
 
 Result<Texts> addresses(Host& host, const std::string& node_name, const Values& values) {
@@ -115,8 +117,9 @@ std::map<unsigned, std::uint8_t> given_priorities(const Values& values) {
 }
 
 std::string shared_address_error(unsigned one, unsigned other, const std::string& address) {
-    return "networks " + std::to_string(one) + " and " + std::to_string(other) +
-           " both use the address " + address + ", and would fail together. Give each its own";
+    return totem::text(
+        "networks {} and {} both use the address {}, and would fail together. Give each its own",
+        one, other, address);
 }
 
 Result<std::vector<NewNetwork>> networks_of(Host& host, const std::string& node_name,

@@ -68,12 +68,12 @@ totem::Result<void> check_integer(const Parameter& parameter, const std::string&
     }
     const auto number = totem::parse_number<std::int64_t>(value);  // absent if it does not fit
     if (number ? *number < parameter.minimum : negative) {
-        return std::unexpected{"value must have a minimum value of " +
-                               std::to_string(parameter.minimum)};
+        return std::unexpected{
+            totem::text("value must have a minimum value of {}", parameter.minimum)};
     }
     if (!number || *number > parameter.maximum) {
-        return std::unexpected{"value must have a maximum value of " +
-                               std::to_string(parameter.maximum)};
+        return std::unexpected{
+            totem::text("value must have a maximum value of {}", parameter.maximum)};
     }
     return {};
 }

@@ -71,7 +71,7 @@ Names matching(const std::vector<const Command*>& among, std::string_view (*part
     Names names;
     for (const Command* command : among) {
         const auto name = part(*command);
-        if ((!command->hidden || name == word) && std::ranges::count(names, name) == 0) {
+        if ((!command->hidden || name == word) && !std::ranges::contains(names, name)) {
             names.push_back(name);
         }
     }
@@ -204,7 +204,7 @@ int run_program(Context& context, std::span<const std::string> words) {
                 << "pmxcfs still serves /etc/pve on this node. Run 'quorate-move to-cfsd' first\n";
             return kFailed;
         }
-        if (std::ranges::count(kProxmoxCommands, command.name) != 0) {
+        if (std::ranges::contains(kProxmoxCommands, command.name)) {
             return proxmox->run({words.begin(), words.end()}, context.err);
         }
     }

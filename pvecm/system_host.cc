@@ -6,6 +6,7 @@
 #include <syslog.h>
 #include <unistd.h>
 
+#include "totem/core/text.h"
 #include "totem/host/facts.h"
 #include "totemctl/engine/quorum_text.h"
 
@@ -17,7 +18,7 @@ std::string SystemHost::operator_name() {
     // NOLINTNEXTLINE(concurrency-mt-unsafe): one thread
     const char* behind_sudo = std::getenv("SUDO_USER");
     return behind_sudo != nullptr ? std::string{behind_sudo} + " (sudo)"
-                                  : "user id " + std::to_string(::getuid());
+                                  : totem::text("user id {}", ::getuid());
 }
 
 std::string SystemHost::host_name() { return totem::host::host_name(); }

@@ -2,6 +2,7 @@
 
 #include "pvecm/help_index.h"
 #include "pvecm/screen.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -10,7 +11,7 @@ namespace {
 std::string type_text(const Parameter& parameter) {
     switch (parameter.format) {
         case Format::kInteger:
-            return "<integer> (" + std::to_string(parameter.minimum) + " - N)";
+            return totem::text("<integer> ({} - N)", parameter.minimum);
         case Format::kFlag:
             return "<boolean>";
         case Format::kWord:

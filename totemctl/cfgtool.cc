@@ -122,7 +122,7 @@ int unreachable(const std::string& why) {
 std::vector<std::uint32_t> listed_nodes(const Map& map) {
     std::vector<std::uint32_t> ids;
     for (const std::uint32_t position : map.node_positions()) {
-        if (const auto id = map.number("nodelist.node." + std::to_string(position) + ".nodeid")) {
+        if (const auto id = map.number(totem::text("nodelist.node.{}.nodeid", position))) {
             ids.push_back(*id);
         }
     }
@@ -137,7 +137,7 @@ void read_transports(const Map& map, Links& links) {
     links.has_rrp_mode = !map.text("totem.rrp_mode").empty();
     for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
         const std::string transport =
-            map.text("totem.interface." + std::to_string(link) + ".knet_transport");
+            map.text(totem::text("totem.interface.{}.knet_transport", link));
         if (!transport.empty()) {
             links.knet_transports[link] = transport;
         }
@@ -150,8 +150,8 @@ corosync_cfg_node_status_v1 status_of(const Cfg& cfg, std::uint32_t node) {
         return ::corosync_cfg_node_status_get(cfg.handle(), node, CFG_NODE_STATUS_V1, &status);
     });
     if (error != CS_OK) {
-        complain("Could not get the node status for nodeid " + std::to_string(node) +
-                 ", the error is: " + std::to_string(error));
+        complain(totem::text("Could not get the node status for nodeid {}, the error is: {}", node,
+                             std::to_underlying(error)));
         status = {};
         status.nodeid = node;
     }
@@ -183,13 +183,15 @@ void read_paths(Links& links) {
 int show_links(const Cfg& cfg, const Wish& wish) {
     Map map;
     if (const cs_error_t error = map.open(); error != CS_OK) {
-        return complain("Could not initialize corosync cmap API error " + std::to_string(error));
+        return complain(totem::text("Could not initialize corosync cmap API error {}",
+                                    std::to_underlying(error)));
     }
     unsigned self = 0;
     if (const cs_error_t error =
             patiently([&] { return ::corosync_cfg_local_get(cfg.handle(), &self); });
         error != CS_OK) {
-        return complain("Could not get the local node id, the error is: " + std::to_string(error));
+        return complain(totem::text("Could not get the local node id, the error is: {}",
+                                    std::to_underlying(error)));
     }
     Links links{.self = totem::NodeId{self}};
     read_transports(map, links);
@@ -209,8 +211,8 @@ int show_links(const Cfg& cfg, const Wish& wish) {
 int show_addresses(const Cfg& cfg, const Wish& wish) {
     std::vector<std::string> addresses;
     if (cfg.addresses(wish.node, addresses) != CS_OK) {
-        return complain("Could not get node address for nodeid " +
-                        std::to_string(totem::raw(wish.node)));
+        return complain(
+            totem::text("Could not get node address for nodeid {}", totem::raw(wish.node)));
     }
     std::cout << (wish.json ? json_text(addresses) : totem::joined(addresses, " ")) << '\n';
     return kDone;
@@ -275,7 +277,7 @@ int shut_down(const Cfg& cfg, const Wish& wish) {
     const cs_error_t error =
         repeatedly(kWhileBusy, [&] { return ::corosync_cfg_try_shutdown(cfg.handle(), how); });
     if (error != CS_OK) {
-        complain("Could not shutdown (error = " + std::to_string(error) + ')');
+        complain(totem::text("Could not shutdown (error = {})", std::to_underlying(error)));
     }
     return kDone;
 }

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <system_error>
 
+#include "totem/core/text.h"
 #include "totemctl/map_changes.h"
 #include "totemctl/map_text.h"
 #include "totemctl/tools.h"
@@ -371,7 +372,7 @@ int load(const Map& map, const std::string& name) {
         status = apply_line(map, line.data());
     }
     return file.fail() && !file.eof() && !file.bad()
-               ? complain(name + ':' + std::to_string(number) + ": a line has at most 512 KiB")
+               ? complain(totem::text("{}:{}: a line has at most 512 KiB", name, number))
                : status;
 }
 

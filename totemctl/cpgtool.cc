@@ -5,6 +5,7 @@
 #include <iostream>
 #include <nlohmann/json.hpp>
 
+#include "totem/core/text.h"
 #include "totemctl/engine/cfg.h"
 #include "totemctl/group_text.h"
 #include "totemctl/map_text.h"
@@ -62,7 +63,7 @@ cs_error_t read_groups(cpg_handle_t cpg, cpg_iteration_type_t type,
     cs_error_t error =
         patiently([&] { return ::cpg_iteration_initialize(cpg, type, nullptr, &iteration); });
     if (error != CS_OK) {
-        complain("Cannot initialize cpg iterator error " + std::to_string(error));
+        complain(totem::text("Cannot initialize cpg iterator error {}", std::to_underlying(error)));
         return error;
     }
     cpg_iteration_description_t one{};
@@ -71,7 +72,7 @@ cs_error_t read_groups(cpg_handle_t cpg, cpg_iteration_type_t type,
     }
     ::cpg_iteration_finalize(iteration);
     if (error != CS_ERR_NO_SECTIONS) {
-        complain("cpg iteration error " + std::to_string(error));
+        complain(totem::text("cpg iteration error {}", std::to_underlying(error)));
         return error;
     }
     return CS_OK;
@@ -105,12 +106,13 @@ int run_cpgtool(Arguments& arguments) {
     if (const cs_error_t error =
             cpg.open([](auto* handle) { return ::cpg_initialize(handle, nullptr); });
         error != CS_OK) {
-        return complain("Could not initialize corosync cpg API error " + std::to_string(error));
+        return complain(totem::text("Could not initialize corosync cpg API error {}",
+                                    std::to_underlying(error)));
     }
     Cfg cfg;
     if (const cs_error_t error = cfg.open(); error != CS_OK) {
-        return complain("Could not initialize corosync configuration API error " +
-                        std::to_string(error));
+        return complain(totem::text("Could not initialize corosync configuration API error {}",
+                                    std::to_underlying(error)));
     }
     std::vector<GroupProcess> processes;
     if (read_groups(cpg.handle(), wish.names_only ? CPG_ITERATION_NAME_ONLY : CPG_ITERATION_ALL,

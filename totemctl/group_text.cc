@@ -44,9 +44,8 @@ std::string processes_text(const std::vector<GroupProcess>& processes,
     const std::string* group = nullptr;
     for (const GroupProcess& process : processes) {
         if (!table) {
-            text += name_text(process.group, format) + format.delimiter +
-                    std::to_string(process.pid) + format.delimiter +
-                    std::to_string(totem::raw(process.node)) + '\n';
+            text += totem::text("{}{}{}{}{}\n", name_text(process.group, format), format.delimiter,
+                                process.pid, format.delimiter, totem::raw(process.node));
             continue;
         }
         if (group == nullptr || *group != process.group) {

@@ -11,8 +11,7 @@ namespace totemctl {
 namespace {
 
 std::string heading(const Links& links) {
-    return "Local node ID " + std::to_string(totem::raw(links.self)) + ", transport " +
-           links.transport + '\n';
+    return totem::text("Local node ID {}, transport {}\n", totem::raw(links.self), links.transport);
 }
 
 bool is_knet(const Links& links) { return links.transport != "udp" && links.transport != "udpu"; }
@@ -114,12 +113,11 @@ std::string node_links_text(const Links& links, const corosync_cfg_node_status_v
     for (std::size_t link = 0; link < CFG_MAX_LINKS; ++link) {
         const auto& status = node.link_status[link];
         if (status.enabled != 0) {
-            text += "   LINK: " + std::to_string(link) + ' ' + transport_of(links, link) + " (" +
-                    status.src_ipaddr + arrow + status.dst_ipaddr + ") enabled" +
-                    (status.connected != 0 ? " connected" : "") +
-                    (status.dynconnected != 0 ? " dynconnected" : "") +
-                    " mtu: " + std::to_string(status.mtu) + '\n' +
-                    detail_text(links, node, link, "      ");
+            text += totem::text("   LINK: {} {} ({}{}{}) enabled{}{} mtu: {}\n{}", link,
+                                transport_of(links, link), status.src_ipaddr, arrow,
+                                status.dst_ipaddr, status.connected != 0 ? " connected" : "",
+                                status.dynconnected != 0 ? " dynconnected" : "", status.mtu,
+                                detail_text(links, node, link, "      "));
         }
     }
     return text;
@@ -174,10 +172,10 @@ std::string links_text(const Links& links, bool brief) {
         if (witness(links).link_status[link].enabled == 0) {
             continue;
         }
-        text += "LINK ID " + std::to_string(link) + ' ' + transport_of(links, link) +
-                "\n\taddr\t= " + address_on(links, link) + '\n' +
-                (brief ? "\tstatus\t= " + digits(links, link) + '\n'
-                       : ring_status(links, link) + "\tstatus:\n" + lines(links, link));
+        text += totem::text("LINK ID {} {}\n\taddr\t= {}\n{}", link, transport_of(links, link),
+                            address_on(links, link),
+                            brief ? "\tstatus\t= " + digits(links, link) + '\n'
+                                  : ring_status(links, link) + "\tstatus:\n" + lines(links, link));
     }
     return text;
 }
@@ -188,9 +186,9 @@ std::string nodes_text(const Links& links) {
         if (node.reachable == 0 || is_self(links, node)) {
             continue;
         }
-        text += "nodeid: " + std::to_string(node.nodeid) + " reachable" +
-                (node.remote != 0 ? " remote" : "") + (node.external != 0 ? " external" : "") +
-                '\n';
+        text +=
+            totem::text("nodeid: {} reachable{}{}\n", node.nodeid,
+                        node.remote != 0 ? " remote" : "", node.external != 0 ? " external" : "");
         text += node_links_text(links, node) + '\n';
     }
     return text;

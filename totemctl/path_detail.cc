@@ -88,8 +88,7 @@ std::string milliseconds_text(std::uint64_t microseconds) {
 
 std::optional<PathDetail> read_path(const StatsLookup& lookup, std::uint32_t node,
                                     std::size_t link) {
-    const PathReader reader(
-        lookup, "stats.path.node" + std::to_string(node) + ".link" + std::to_string(link) + '.');
+    const PathReader reader(lookup, totem::text("stats.path.node{}.link{}.", node, link));
     // Each key takes its own request. If the path changed in between, the values belong to two
     // different states, so read them again.
     constexpr int kRetries = 3;
@@ -111,17 +110,17 @@ std::vector<std::string> path_lines(const PathDetail& path) {
         line += ", latency " + milliseconds_text(*path.latency_us);
     }
     if (path.in.loss_percent && path.out.loss_percent) {
-        line += ", loss " + std::to_string(*path.in.loss_percent) + " % in / " +
-                std::to_string(*path.out.loss_percent) + " % out";
+        line +=
+            totem::text(", loss {} % in / {} % out", *path.in.loss_percent, *path.out.loss_percent);
     }
     if (path.in.mtu) {
-        line += ", MTU " + std::to_string(*path.in.mtu) + " in";
+        line += totem::text(", MTU {} in", *path.in.mtu);
     }
     if (path.out.mtu) {
-        line += ", MTU " + std::to_string(*path.out.mtu) + " out";
+        line += totem::text(", MTU {} out", *path.out.mtu);
     }
     if (path.failures != 0) {
-        line += ", failures " + std::to_string(path.failures);
+        line += totem::text(", failures {}", path.failures);
     }
     std::vector<std::string> lines{line};
     if (path.reason) {

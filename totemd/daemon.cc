@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
-#include <format>
 #include <sys/random.h>
 #include <system_error>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 
 #include "reconfig/rejoin/ring_state.h"
 #include "totem/core/stats.h"
+#include "totem/core/text.h"
 #include "totem/process/last_words.h"
 #include "totem/process/read_file.h"
 #include "totemd/exit_codes.h"
@@ -289,14 +289,14 @@ void Daemon::on_link_change(LinkId link, bool up) {
     const auto& links = configuration_.resolved.links;
     const auto network = std::ranges::find(links, link, &config::ResolvedLink::number);
     say(up ? Severity::kNotice : Severity::kWarning, "TOTEM",
-        std::format("The network interface [{}] is now {}.", network->local.to_string(),
+        totem::text("The network interface [{}] is now {}.", network->local.to_string(),
                     up ? "up" : "down"));
 }
 
 void Daemon::on_path_change(const link::PathChange& change) {
     diagnosis_.recorder().on_path_change(change);
     const LogLine line =
-        path_line(change, std::ranges::count(services_.members(), change.status.peer) != 0);
+        path_line(change, std::ranges::contains(services_.members(), change.status.peer));
     say(line.severity, line.subsystem, line.text);
 }
 
@@ -312,14 +312,14 @@ void Daemon::on_stranger(NodeId node, const net::IpAddress& source) {
     if (node == configuration_.resolved.ring.self) {
         id_watch_.on_claim(source);
         say(Severity::kError, "TOTEM",
-            std::format("Another node ({}) uses the id of this node, {}: give each its own nodeid",
+            totem::text("Another node ({}) uses the id of this node, {}: give each its own nodeid",
                         who, raw(node)));
     } else {
         const auto& nodes = configuration_.resolved.nodes;
         const bool listed =
             std::ranges::find(nodes, node, &config::ResolvedNode::id) != nodes.end();
         say(Severity::kWarning, "TOTEM",
-            std::format("Frames from {} name node {}, which {} in the nodelist: dropped", who,
+            totem::text("Frames from {} name node {}, which {} in the nodelist: dropped", who,
                         raw(node), listed ? "has another address" : "is not"));
     }
 }

@@ -2,7 +2,6 @@
 // configuration anew, log files. Other threads touch them; what hangs is named in the log.
 #include <algorithm>
 #include <chrono>
-#include <format>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +9,7 @@
 #include <boost/asio/post.hpp>
 
 #include "totem/config/reload.h"
+#include "totem/core/text.h"
 #include "totem/host/history.h"
 #include "totemd/daemon.h"
 #include "totemd/exit_codes.h"
@@ -108,11 +108,11 @@ std::optional<Failure> Daemon::open_ring_id() {
     stored_ring_seq_ = memo_->numbers().begin(*stored, static_cast<std::uint64_t>(clock.count()));
     if (*stored == 0) {
         say(Severity::kInfo, "TOTEM",
-            std::format("No ring id file in {}: starting from {:x}", directory, stored_ring_seq_));
+            totem::text("No ring id file in {}: starting from {:x}", directory, stored_ring_seq_));
     }
     if (!RingNumbers::plausible(*stored)) {
         say(Severity::kWarning, "TOTEM",
-            std::format("{} is damaged: it holds ring number {:x}, which no cluster reaches. "
+            totem::text("{} is damaged: it holds ring number {:x}, which no cluster reaches. "
                         "Starting from {:x}",
                         file.path(), *stored, stored_ring_seq_));
     }
@@ -179,7 +179,7 @@ std::optional<Failure> Daemon::open_votes() {
     }
     if (*stored > vote_options(configuration_).expected_votes) {
         say(Severity::kNotice, "VOTEQ",
-            std::format(
+            totem::text(
                 "{} votes were expected once, and are again. If nodes are gone for good, "
                 "delete ev_tracking in the state directory of each node while it is stopped",
                 *stored));
@@ -247,7 +247,7 @@ void Daemon::on_installed(const Installed& installed) {
         start_reload(0);
     } else if (!stack_.fencing_client().empty()) {
         say(Severity::kWarning, "CFG",
-            std::format("A part of the new corosync.conf needs a restart, which {0} would take for "
+            totem::text("A part of the new corosync.conf needs a restart, which {0} would take for "
                         "a failure. Stop {0} on this node, and then restart corosync",
                         stack_.fencing_client()));
         start_reload(0);
@@ -316,10 +316,10 @@ void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {
     }
     const auto& now = configuration_.resolved.nodes;
     for (const std::string& address : addresses_only_in(now, before)) {
-        say(Severity::kNotice, "TOTEM", std::format("adding new UDPU member {{{}}}", address));
+        say(Severity::kNotice, "TOTEM", totem::text("adding new UDPU member {{{}}}", address));
     }
     for (const std::string& address : addresses_only_in(before, now)) {
-        say(Severity::kNotice, "TOTEM", std::format("removing UDPU member {{{}}}", address));
+        say(Severity::kNotice, "TOTEM", totem::text("removing UDPU member {{{}}}", address));
     }
 }
 
@@ -329,9 +329,9 @@ void Daemon::use_links(const std::vector<config::ResolvedLink>& before) {
     rollback_watch_.configure(layer);
     driver_.input(group::SetNetworks{std::move(layer)});
     for (const config::ResolvedLink& old : before) {
-        if (std::ranges::count(links, old.number, &config::ResolvedLink::number) == 0) {
+        if (!std::ranges::contains(links, old.number, &config::ResolvedLink::number)) {
             say(Severity::kNotice, "TOTEM",
-                std::format("Removed link number {}", static_cast<unsigned>(old.number)));
+                totem::text("Removed link number {}", static_cast<unsigned>(old.number)));
         }
     }
     for (const config::ResolvedLink& network : links) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "totem/core/codec.h"
+#include "totem/core/text.h"
 
 namespace totem::daemon {
 
@@ -54,10 +55,10 @@ void DuplicateIdWatch::begin_probation() {
     probation_.reset();
     timer_.async_wait([this](const boost::system::error_code& error) {
         if (!error && !established_) {
-            refuse_("Nodeid " + std::to_string(raw(self_)) + " is in use by " +
-                    net::text_with_zone(*rival_) +
-                    " and no ring has let this node in: exiting. The nodelist in corosync.conf "
-                    "must be the same on all nodes");
+            refuse_(
+                totem::text("Nodeid {} is in use by {} and no ring has let this node in: exiting. "
+                            "The nodelist in corosync.conf must be the same on all nodes",
+                            raw(self_), net::text_with_zone(*rival_)));
         }
     });
 }

@@ -6,6 +6,7 @@
 #include "reconfig/rejoin/executor.h"
 #include "totem/config/load.h"
 #include "totem/config/reload.h"
+#include "totem/core/text.h"
 #include "totem/host/config_file.h"
 #include "totem/process/read_file.h"
 #include "totemd/preflight.h"
@@ -22,10 +23,10 @@ std::string objection(const CommandLine& line, const Configuration& running,
         return "it is of cluster '" + totem.cluster_name + "'";
     }
     if (totem.config_version < version) {
-        return "its config_version is only " + std::to_string(totem.config_version);
+        return totem::text("its config_version is only {}", totem.config_version);
     }
     if (wanted.resolved.self != running.resolved.self) {
-        return "it makes this host node " + std::to_string(raw(wanted.resolved.self));
+        return totem::text("it makes this host node {}", raw(wanted.resolved.self));
     }
     const std::vector<Failure> problems = start_problems(line, wanted);
     return problems.empty() ? std::string() : problems.front().text;

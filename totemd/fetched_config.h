@@ -8,6 +8,7 @@
 
 #include "reconfig/rejoin/setup.h"
 #include "totem/core/result.h"
+#include "totem/core/text.h"
 #include "totemd/configuration.h"
 #include "totemd/options.h"
 
@@ -27,7 +28,7 @@ struct Installed {
 
 // Where a replaced edit is saved. The next change does not reuse that name.
 [[nodiscard]] inline std::string rival_path(const std::string& path, std::uint64_t version) {
-    return path + ".rival-" + std::to_string(version);
+    return totem::text("{}.rival-{}", path, version);
 }
 
 // After an error, which is one line for the log, the host's file is unchanged.

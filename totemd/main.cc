@@ -8,7 +8,6 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <format>
 #include <optional>
 #include <string>
 #include <thread>
@@ -19,6 +18,7 @@
 
 #include "totem/config/misplaced.h"
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 #include "totem/host/boot.h"
 #include "totem/host/thread_shortage.h"
 #include "totem/process/fatal_error.h"
@@ -46,19 +46,19 @@ Failure failure_of(const PidFileProblem& problem, const std::string& path) {
     using Kind = PidFileProblem::Kind;
     switch (problem.kind) {
         case Kind::kOpen:
-            return {std::format("Corosync Executive couldn't open lock file {}: {}", path,
+            return {totem::text("Corosync Executive couldn't open lock file {}: {}", path,
                                 problem.reason),
                     kExitLock};
         case Kind::kInUse:
             return {"Another Corosync instance is already running.", kExitRunning};
         case Kind::kWrite:
-            return {std::format("Corosync Executive couldn't write its pid to {}: {}", path,
+            return {totem::text("Corosync Executive couldn't write its pid to {}: {}", path,
                                 problem.reason),
                     kExitLock};
         case Kind::kLock:
             break;
     }
-    return {std::format("Corosync Executive couldn't lock {}: {}", path, problem.reason),
+    return {totem::text("Corosync Executive couldn't lock {}: {}", path, problem.reason),
             kExitLock};
 }
 
@@ -69,7 +69,7 @@ int say_goodbye(Log& log, int status, int line) {
         process::leave_fatal_errors();
         constexpr int kKilled = 255;  // -1 for whoever knows the line
         log.write(Severity::kError, "MAIN",
-                  std::format("Corosync Cluster Engine exiting with status {} at main.cc:{}.",
+                  totem::text("Corosync Cluster Engine exiting with status {} at main.cc:{}.",
                               status == kKilled ? -1 : status, line));
     }
     return status;

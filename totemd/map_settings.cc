@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <format>
 #include <map>
 #include <optional>
 #include <utility>
@@ -134,11 +133,11 @@ bool MapSettings::change(const std::string& name, CmapValue* value) {
                                       parts_.running.facts, parts_.running.options);
     if (!verdict.config || !verdict.resolved) {
         parts_.log.write(process::Severity::kError, "CMAP",
-                         std::format("Cannot change {}: {}", name, verdict.problems.front().text));
+                         totem::text("Cannot change {}: {}", name, verdict.problems.front().text));
         return false;
     }
     for (const config::Warning& warning : abridged(verdict.warnings)) {
-        if (std::ranges::count(parts_.running.warnings, to_string(warning)) == 0) {
+        if (!std::ranges::contains(parts_.running.warnings, to_string(warning))) {
             parts_.log.write(process::Severity::kWarning, "CMAP", warning.text);
         }
     }
@@ -147,7 +146,7 @@ bool MapSettings::change(const std::string& name, CmapValue* value) {
     }
     parts_.log.write(
         process::Severity::kNotice, "CMAP",
-        std::format("{} is {} on this node until the next reload", name, text.value_or("unset")));
+        totem::text("{} is {} on this node until the next reload", name, text.value_or("unset")));
     move_logs_below(parts_.source.root, verdict.config->logging);
     show({std::move(*verdict.config), std::move(*verdict.resolved)});
     // The request is handled inside a step of the stack, which applying would enter again.

@@ -8,6 +8,7 @@
 #include <string>
 #include <variant>
 
+#include "totem/core/text.h"
 #include "totem/core/types.h"
 #include "totem/ipc/door_suffix.h"
 
@@ -45,7 +46,7 @@ struct CommandLine {
     }
     // See ring_number_memo.h.
     [[nodiscard]] std::string ring_number_path(NodeId self) const {
-        return root + "/run/totemd.ringid_" + std::to_string(raw(self));
+        return totem::text("{}/run/totemd.ringid_{}", root, raw(self));
     }
     [[nodiscard]] std::string key_path() const { return root + "/etc/corosync/authkey"; }
     [[nodiscard]] std::string cfsd_database() const { return root + "/var/lib/pve-cluster/cfs.db"; }

@@ -11,6 +11,7 @@
 
 #include "totem/config/quorum_check.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 #include "totem/group/capabilities.h"
 #include "totemd/map_settings.h"
 #include "totemd/service_names.h"
@@ -275,7 +276,7 @@ void Services::fill_map(const Configuration& configuration) {
             continue;
         }
         const auto number = static_cast<std::uint16_t>(service.id);
-        const std::string slot = "internal_configuration.service." + std::to_string(number) + '.';
+        const std::string slot = totem::text("internal_configuration.service.{}.", number);
         map_.set_internal(slot + "name", CmapValue::text("corosync_" + std::string(service.name)));
         map_.set_internal(slot + "ver", CmapValue::u32(0));
         map_.set_internal("runtime.services." + std::string(service.name) + ".service_id",
@@ -380,7 +381,7 @@ std::optional<ipc::AccessRules> Services::changed_access() {
 void Services::deny_pmxcfs(group::Outbox& out) {
     const bool before = pmxcfs_.active();
     pmxcfs_.step(out);
-    const std::string key = "runtime.members." + std::to_string(raw(self_)) + ".pmxcfs_denied";
+    const std::string key = totem::text("runtime.members.{}.pmxcfs_denied", raw(self_));
     if (pmxcfs_.active() && !before) {
         map_.set_internal(key, CmapValue::u8(1));
     } else if (before && !pmxcfs_.active()) {

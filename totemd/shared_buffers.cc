@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "totem/api/layout.h"
+#include "totem/core/text.h"
 #include "totem/group/cpg_types.h"
 #include "totem/group/struct_io.h"
 #include "totem/ipc/descriptors.h"
@@ -112,8 +113,9 @@ SharedBuffers::Served SharedBuffers::allocate(std::span<const std::byte> request
     }
     const std::size_t bytes = std::max(static_cast<std::size_t>(status.st_size), kCountedBytesMin);
     if (bytes > kBytesMax - counted_bytes_) {
-        return refusal(CsError::kNoResources, "the buffers of one client may take at most " +
-                                                  std::to_string(kBytesMax >> 20U) + " MiB");
+        return refusal(
+            CsError::kNoResources,
+            totem::text("the buffers of one client may take at most {} MiB", kBytesMax >> 20U));
     }
     const std::uint64_t number = last_ + 1;
     if (::pwrite(file.get(), &number, sizeof number, kNumberOffset) != sizeof number) {

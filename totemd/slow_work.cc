@@ -1,9 +1,10 @@
 #include "totemd/slow_work.h"
 
 #include <algorithm>
-#include <format>
 #include <optional>
 #include <utility>
+
+#include "totem/core/text.h"
 
 namespace totem::daemon {
 
@@ -21,7 +22,7 @@ void SlowWork::end(const std::string& what) {
     }
     if (found->second.told) {
         const std::chrono::duration<double> took = Clock::now() - found->second.since;
-        say_(std::format("Done after {:.1f} s: {}", took.count(), what));
+        say_(totem::text("Done after {:.1f} s: {}", took.count(), what));
     }
     under_way_.erase(found);
     wait();
@@ -51,7 +52,7 @@ void SlowWork::look() {
     for (auto& [what, work] : under_way_) {
         if (!work.told && now - work.since >= kPatience) {
             work.told = true;
-            say_(std::format("Not done within {} s, is the {} stuck? Still {}", kPatience.count(),
+            say_(totem::text("Not done within {} s, is the {} stuck? Still {}", kPatience.count(),
                              work.suspect, what));
         }
     }

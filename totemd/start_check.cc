@@ -1,9 +1,9 @@
 #include "totemd/start_check.h"
 
 #include <cstdio>
-#include <format>
 
 #include "health/daemon_report.h"
+#include "totem/core/text.h"
 #include "totemd/exit_codes.h"
 #include "totemd/preflight.h"
 #include "totemd/state/number_store.h"
@@ -12,22 +12,22 @@ namespace totem::daemon {
 
 std::string settings_text(const Configuration& configuration, std::string_view key_id) {
     const config::ResolvedConfig& resolved = configuration.resolved;
-    std::string text = std::format("transport={}\nnode id={}\ncluster_name={}\n{}={}\n",
+    std::string text = totem::text("transport={}\nnode id={}\ncluster_name={}\n{}={}\n",
                                    to_string(resolved.transport), raw(resolved.self),
                                    configuration.cluster.totem.cluster_name, health::kKeySetting,
                                    resolved.secauth ? key_id : "none");
     for (std::size_t i = 0; i < resolved.links.size(); ++i) {
         const config::ResolvedLink& network = resolved.links[i];
         const auto number = static_cast<unsigned>(network.number);
-        text += std::format("port of network {}={}\n", number, network.port);
+        text += totem::text("port of network {}={}\n", number, network.port);
         if (network.multicast) {
             text +=
-                std::format("mcastaddr of network {}={}\n", number, network.multicast->to_string());
+                totem::text("mcastaddr of network {}={}\n", number, network.multicast->to_string());
         }
         for (const config::ResolvedNode& node : resolved.nodes) {
             const config::IpAddress& address =
                 node.id == resolved.self ? network.local : node.addresses[i];
-            text += std::format("{}{}={}\n", health::address_setting(node.id), number,
+            text += totem::text("{}{}={}\n", health::address_setting(node.id), number,
                                 address.without_scope().to_string());
         }
     }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cfs/core/tree/access.h"
+#include "totem/core/text.h"
 
 namespace cfs::api {
 
@@ -62,7 +63,7 @@ bool has_lower_id(const GuestIndex::Guest& a, const GuestIndex::Guest& b) { retu
 }  // namespace
 
 EntryRef find_guest(const TreeView& view, std::uint32_t id) {
-    const std::string name = std::to_string(id) + ".conf";
+    const std::string name = totem::text("{}.conf", id);
     for (const auto& [directory, readable] : guest_directories(view)) {
         EntryRef file = view.child(directory, name);
         if (file && !file->is_directory()) {

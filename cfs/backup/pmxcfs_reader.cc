@@ -13,6 +13,7 @@
 #include "cfs/core/replica/imported.h"
 #include "cfs/core/tree/long_paths.h"
 #include "cfs/store/sqlite_open.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -24,8 +25,8 @@ using Problem = std::optional<std::string>;
 constexpr std::uint64_t kPmxcfsNumbersMax = kInodeCeiling / 2 - 1;
 
 std::string row_label(const Entry& row) {
-    return "the row with inode " + std::to_string(static_cast<std::int64_t>(raw(row.inode))) +
-           " (" + quoted_name(std::string_view(row.name).substr(0, 256)) + ")";
+    return totem::text("the row with inode {} ({})", static_cast<std::int64_t>(raw(row.inode)),
+                       quoted_name(std::string_view(row.name).substr(0, 256)));
 }
 
 // pmxcfs keeps writers and times in 32 bits, and either sign means the same bits.
@@ -64,7 +65,7 @@ Problem parse_row(sqlite::Statement& columns, Entry& row) {
     }
     const bool directory = type == static_cast<std::uint64_t>(FileType::kDirectory);
     if (!directory && type != static_cast<std::uint64_t>(FileType::kRegular)) {
-        return "its type is " + std::to_string(type) + ", but must be 4 (directory) or 8 (file)";
+        return totem::text("its type is {}, but must be 4 (directory) or 8 (file)", type);
     }
     // The root's row has either type.
     row.type = directory || row.inode == kRootInode ? FileType::kDirectory : FileType::kRegular;
@@ -147,8 +148,8 @@ class PmxcfsRows {
             const auto parent = std::ranges::lower_bound(rows_, row->parent, {}, &Entry::inode);
             const bool exists = parent != rows_.end() && parent->inode == row->parent;
             if (!exists || !parent->is_directory()) {
-                return row_label(*row) + ": its parent " + std::to_string(raw(row->parent)) +
-                       (exists ? " is not a directory" : " is missing");
+                return totem::text("{}: its parent {}{}", row_label(*row), raw(row->parent),
+                                   exists ? " is not a directory" : " is missing");
             }
             if (previous != nullptr && place_of(previous) == place_of(row)) {
                 return row_label(*row) + ": its directory has that name twice, also in " +
@@ -371,8 +372,9 @@ std::optional<std::string> overlong_path(const TreeView& tree) {
     if (!entry) {
         return std::nullopt;
     }
-    return "a path may have 4096 bytes, and that of inode " + std::to_string(raw(entry->inode)) +
-           " is longer. It begins with " + quoted_name(tree.path_of(entry->inode).substr(0, 60));
+    return totem::text(
+        "a path may have 4096 bytes, and that of inode {} is longer. It begins with {}",
+        raw(entry->inode), quoted_name(tree.path_of(entry->inode).substr(0, 60)));
 }
 
 std::string quoted_name(std::string_view name) {

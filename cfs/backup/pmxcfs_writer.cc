@@ -12,6 +12,7 @@
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/tree_stream.h"
 #include "cfs/store/sqlite_open.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 
 namespace cfs {
@@ -140,8 +141,9 @@ std::vector<std::string> pmxcfs_objections(const TreeView& tree, AccessRules rul
             lines.push_back(quoted_name(tree.path_of(entry->inode)) + ": " + why);
         };
         if (entry->content.size() > kPmxcfsFileBytesMax) {
-            object("it has " + std::to_string(entry->content.size()) +
-                   " bytes, and pmxcfs refuses to write a file of more than 1 MiB");
+            object(totem::text(
+                "it has {} bytes, and pmxcfs refuses to write a file of more than 1 MiB",
+                entry->content.size()));
         }
         if (entry->mtime > kPmxcfsTimeMax) {
             object("its time does not fit pmxcfs's 32 bits, and is exported as 2106-02-07");

@@ -4,6 +4,7 @@
 #include <system_error>
 
 #include "cfs/control/socket.h"
+#include "totem/core/text.h"
 #include "totem/net/file_descriptor.h"
 
 namespace cfs::control {
@@ -20,9 +21,8 @@ std::unexpected<CallError> call_failed(const std::string& path, std::chrono::sec
             "cfsd does not listen on " + path + ": start or restart it (systemctl restart cfsd)"}};
     }
     if (error == EAGAIN) {
-        return std::unexpected{
-            CallError{Kind::kNoReply,
-                      "cfsd did not answer within " + std::to_string(timeout.count()) + " s"}};
+        return std::unexpected{CallError{
+            Kind::kNoReply, totem::text("cfsd did not answer within {} s", timeout.count())}};
     }
     return std::unexpected{
         CallError{Kind::kNoReply, path + ": " + std::generic_category().message(error)}};

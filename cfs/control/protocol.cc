@@ -49,12 +49,13 @@ template <typename Message>
 totem::Result<Message, Error> decode(std::string_view bytes, std::size_t bytes_max) {
     if (bytes.empty() || bytes.size() > bytes_max) {
         return std::unexpected{
-            Error{"a control message must have 1 to " + std::to_string(bytes_max) + " bytes"}};
+            Error{totem::text("a control message must have 1 to {} bytes", bytes_max)}};
     }
     if (const auto format = static_cast<std::uint8_t>(bytes.front()); format != kFormat) {
-        return std::unexpected{Error{"a control message has format " + std::to_string(format) +
-                                     " instead of " + std::to_string(kFormat) +
-                                     ": run the same version of pvecm and cfsd on all nodes"}};
+        return std::unexpected{
+            Error{totem::text("a control message has format {} instead of {}: run the same version "
+                              "of pvecm and cfsd on all nodes",
+                              format, kFormat)}};
     }
     if (const std::string problem = shape_problem(bytes.substr(1)); !problem.empty()) {
         return std::unexpected{Error{"invalid control message: " + problem}};
@@ -87,7 +88,7 @@ totem::Result<Announcement, Error> decode_announcement(std::string_view bytes) {
 std::string name_of(const State& state, std::uint32_t node) {
     const auto found = std::ranges::find(state.names, node, &NodeName::id);
     const bool named = found != state.names.end() && !found->name.empty();
-    return named ? found->name : "node " + std::to_string(node);
+    return named ? found->name : totem::text("node {}", node);
 }
 
 std::string names_of(const State& state, const Nodes& nodes) {

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cfs/control/protocol.h"
+#include "totem/core/text.h"
 
 namespace cfs::control {
 
@@ -34,7 +35,7 @@ class ShapeCheck final : public nlohmann::json::json_sax_t {
   private:
     bool enter() {
         return ++depth_ <= kDepthMax ||
-               refuse("lists and maps may nest " + std::to_string(kDepthMax) + " deep at most");
+               refuse(totem::text("lists and maps may nest {} deep at most", kDepthMax));
     }
     bool leave() {
         --depth_;

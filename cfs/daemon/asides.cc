@@ -4,13 +4,13 @@
 #include <cerrno>
 #include <ctime>
 #include <filesystem>
-#include <format>
 #include <fstream>
 #include <system_error>
 #include <vector>
 
 #include "cfs/store/sqlite_store.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -35,7 +35,7 @@ std::string text_of(const StoreError& error) {
 
 void list(const std::vector<AsideHead>& heads, std::ostream& out) {
     for (const AsideHead& head : heads) {
-        out << std::format("{}  {}  {} operations, {} files  {}\n", head.id, local_time(head.time),
+        out << totem::text("{}  {}  {} operations, {} files  {}\n", head.id, local_time(head.time),
                            head.operations, head.entries, head.reason);
     }
     if (heads.empty()) {

@@ -1,6 +1,6 @@
 #include "cfs/daemon/catch_up_wait.h"
 
-#include <format>
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -21,7 +21,7 @@ bool CatchUpWait::goes_on(Instant now, const Status& status, const ClusterInfo& 
     if (!over_ && now >= began_ + limit) {
         over_ = true;
         warn_(
-            std::format("this node has not caught up within {} s; until it has, its files may be "
+            totem::text("this node has not caught up within {} s; until it has, its files may be "
                         "older than before the start",
                         limit.count()));
     }

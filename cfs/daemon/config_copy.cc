@@ -7,6 +7,7 @@
 
 #include "totem/config/load.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totem/host/config_check.h"
 #include "totem/host/config_file.h"
 #include "totem/host/facts.h"
@@ -52,7 +53,7 @@ std::string worse(const config::LoadResult& wanted, const config::LoadResult& pr
     }
     std::string text = config::to_string(fresh.front());
     if (fresh.size() > 1) {
-        text += " (and " + std::to_string(fresh.size() - 1) + " more)";
+        text += totem::text(" (and {} more)", fresh.size() - 1);
     }
     return text;
 }
@@ -118,8 +119,9 @@ ConfigCopied copy_config(const CopyTarget& to, std::string_view text) {
     const bool replaced = stored.has_value();
     std::string wrong = stored.error_or("");
     if (replaced && there && to.repair_only) {
-        wrong = path + " was invalid, and was updated to config_version " + std::to_string(fresh) +
-                ". The invalid file is kept as " + totem::host::backup_path(path, "cfsd");
+        wrong = totem::text(
+            "{} was invalid, and was updated to config_version {}. The invalid file is kept as {}",
+            path, fresh, totem::host::backup_path(path, "cfsd"));
     }
     return {.version = replaced ? fresh : version,
             .replaced = replaced,

@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
-#include <format>
 #include <sys/mount.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -23,6 +22,7 @@
 #include "cfs/daemon/systemd_watchdog.h"
 #include "cfs/fuse/view_text.h"
 #include "health/repeats.h"
+#include "totem/core/text.h"
 #include "totem/host/example_config.h"
 #include "totem/host/thread_shortage.h"
 #include "totem/process/read_file.h"
@@ -135,7 +135,7 @@ std::optional<Failure> Daemon::open_all() {
     options.started = static_cast<std::uint64_t>(std::time(nullptr));
     options.on_failed = [this](const std::string& path, int error, const std::string& why) {
         say(Severity::kWarning,
-            std::format("writing to {} failed: {}{}", json_quoted(line_.mount_path() + path),
+            totem::text("writing to {} failed: {}{}", json_quoted(line_.mount_path() + path),
                         std::generic_category().message(error), why.empty() ? "" : "; " + why));
     };
     options.on_ended = [this] { fail(line_.mount_path() + " was unmounted"); };
@@ -209,7 +209,7 @@ void Daemon::serve_files() {
     store_alerts_.files_fetched();
     api_ =
         std::make_unique<ApiThread>(ApiThread::Around{line_, *published_, *mount_, log_}, local_);
-    say(Severity::kNotice, std::format("{} is mounted", line_.mount_path()));
+    say(Severity::kNotice, totem::text("{} is mounted", line_.mount_path()));
 }
 
 std::optional<Failure> Daemon::lock() {
@@ -219,8 +219,8 @@ std::optional<Failure> Daemon::lock() {
     auto acquired = PidFile::acquire(path);
     if (!acquired) {
         const bool in_use = acquired.error().kind == totem::process::PidFileProblem::Kind::kInUse;
-        return Failure{in_use ? std::format("another cfsd serves {} already", line_.mount_path())
-                              : std::format("{}: {}", path.string(), acquired.error().reason),
+        return Failure{in_use ? totem::text("another cfsd serves {} already", line_.mount_path())
+                              : totem::text("{}: {}", path.string(), acquired.error().reason),
                        kExitStart};
     }
     pid_file_ = std::make_unique<PidFile>(std::move(*acquired));
@@ -258,14 +258,14 @@ std::optional<Failure> Daemon::open_store() {
     disk_full_ = opened->store->disk_full();
     opened->store->start();
     if (disk_full_) {
-        say(Severity::kError, std::format("the disk of {} ({}) is full: starting read-only",
+        say(Severity::kError, totem::text("the disk of {} ({}) is full: starting read-only",
                                           path.string(), disk_name(path)));
     }
     opened_ = std::move(opened->store);
     return_freed_memory();  // loading has freed several megabytes between the files
     const Summary& summary = loaded_->state.tree().summary();
     say(Severity::kNotice,
-        std::format("{}: {} files and directories, {} bytes, version {}", path.string(),
+        totem::text("{}: {} files and directories, {} bytes, version {}", path.string(),
                     summary.inodes - 1, summary.bytes, loaded_->state.tree().version()));
     return std::nullopt;
 }
@@ -328,7 +328,7 @@ void Daemon::warn_of_dangling_links() {
     const EntryRef nodes = tree.child(kRootInode, "nodes");
     if (nodes && nodes->is_directory() && !tree.child(nodes->inode, line_.node_name())) {
         say(Severity::kWarning,
-            std::format("{}/nodes/{} does not exist, so the links local, qemu-server, lxc and "
+            totem::text("{}/nodes/{} does not exist, so the links local, qemu-server, lxc and "
                         "openvz lead nowhere. If this host was renamed, see 'Rename a node' in "
                         "Quorate's guide.md; otherwise run pvecm updatecerts",
                         line_.mount_path(), line_.node_name()));
@@ -422,7 +422,7 @@ void Daemon::on_signal(int signal) {
         say(Severity::kNotice, "log reopened");
         return;
     }
-    say(Severity::kNotice, std::format("stopping: {}", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
+    say(Severity::kNotice, totem::text("stopping: {}", signal == SIGTERM ? "SIGTERM" : "SIGINT"));
     begin_to_stop();
 }
 

@@ -7,6 +7,7 @@
 
 #include "cfs/core/tree/operation.h"
 #include "cfs/daemon/config_copy.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -41,8 +42,7 @@ Wish wish_of(std::string bytes, Make&& make) {
 
 FirstConfig::FirstConfig(std::string text, NodeId self, Life life)
     : text_(std::move(text)),
-      own_name_(std::string(kPassing) + std::to_string(totem::raw(self)) + "-" +
-                std::to_string(raw(life))) {
+      own_name_(totem::text("{}{}-{}", kPassing, totem::raw(self), raw(life))) {
     if (text_.size() > kOperationDataMax) {
         text_.clear();
     }

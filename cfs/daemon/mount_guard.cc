@@ -3,7 +3,6 @@
 #include <cerrno>
 #include <fcntl.h>
 #include <filesystem>
-#include <format>
 #include <linux/fs.h>
 #include <string>
 #include <sys/ioctl.h>
@@ -14,6 +13,7 @@
 
 #include "cfs/fuse/mount_point.h"
 #include "cfs/store/backups.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/net/file_descriptor.h"
 
@@ -99,15 +99,15 @@ void guard_mount_point(const CommandLine& line, totem::process::Log& log) {
         const std::string backup = new_backup_path(line.backup_directory(), "stray-files");
         const std::error_code error = move_content(point, backup);
         log.write(Severity::kWarning, "MAIN",
-                  std::format("files were written to {} while it was not mounted. {}", point,
-                              error ? std::format("They stay hidden below the mount, because they "
+                  totem::text("files were written to {} while it was not mounted. {}", point,
+                              error ? totem::text("They stay hidden below the mount, because they "
                                                   "cannot be moved to {}: {}",
                                                   backup, error.message())
                                     : "They are now in " + backup));
     }
     if (const auto error = line.root.empty() ? set_immutable(point, true) : std::error_code()) {
         log.write(Severity::kNotice, "MAIN",
-                  std::format("{} will accept writes while it is not mounted: chattr +i: {}", point,
+                  totem::text("{} will accept writes while it is not mounted: chattr +i: {}", point,
                               error.message()));
     }
 }

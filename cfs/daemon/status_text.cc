@@ -1,7 +1,5 @@
 #include "cfs/daemon/status_text.h"
 
-#include <format>
-
 #include "totem/core/text.h"
 
 namespace cfs {
@@ -51,7 +49,7 @@ std::string text_of(const Notice& notice, const Words& words) {
     const std::string who = name_or_a_node(notice.node, words);
     switch (notice.kind) {
         case Kind::kEpochOpened:
-            return std::format("epoch {} is open", notice.number);
+            return totem::text("epoch {} is open", notice.number);
         case Kind::kSynced:
             return "this node has caught up";
         case Kind::kMemberSilent:
@@ -65,12 +63,12 @@ std::string text_of(const Notice& notice, const Words& words) {
                 return "this node was away for longer than the others' history reaches; its "
                        "previous database was backed up";
             }
-            return std::format(
+            return totem::text(
                 "{} operations of this node are not part of the cluster's history "
                 "and were put aside",
                 notice.number);
         case Kind::kConflict:
-            return std::format(
+            return totem::text(
                 "the files are read-only: {} and {} both changed them while apart. Compare the "
                 "sides with pvecm conflict show",
                 who, name_or_a_node(NodeId{static_cast<std::uint32_t>(notice.number)}, words));
@@ -84,7 +82,7 @@ std::string text_of(const Notice& notice, const Words& words) {
                    " runs a release older than 0.13.0: this node is read-only. Upgrade that node "
                    "to 0.13.0 first";
         case Kind::kMalformed:
-            return std::format("{} sent {} messages that cannot be read", who, notice.number);
+            return totem::text("{} sent {} messages that cannot be read", who, notice.number);
         case Kind::kDiskFull:
             return "the disk is full: this node is read-only until space is freed";
         case Kind::kDiskRoom:
@@ -94,7 +92,7 @@ std::string text_of(const Notice& notice, const Words& words) {
         case Kind::kUncertain:
             return "a change was given up: it timed out, and may or may not take effect";
         case Kind::kOverridden:
-            return std::format(
+            return totem::text(
                 "a side that wrote without a majority of cfsd was kept. Its files, fetched from "
                 "{}, "
                 "changed {} files on this node",
@@ -110,7 +108,7 @@ std::string writable(const Status& status, const Words& words) {
     if (status.local) {
         return "writable, alone (local mode)";
     }
-    std::string text = std::format("writable, epoch {}", status.epoch);
+    std::string text = totem::text("writable, epoch {}", status.epoch);
     if (status.automatic_override) {
         text += " (without a majority of the replicas, by files_follow_quorum)";
     } else if (status.override_epoch) {
@@ -140,7 +138,7 @@ std::string reason_text(const Status& status) {
     const Fetched& fetched = status.fetched;
     return fetched.total == 0
                ? to_string(status.obstacle)
-               : std::format("{}, {} of about {} KiB fetched", to_string(status.obstacle),
+               : totem::text("{}, {} of about {} KiB fetched", to_string(status.obstacle),
                              kib(fetched.bytes), kib(fetched.total));
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cfs/core/tree/name.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -35,9 +36,9 @@ GuestLines guest_lines(const TreeView& view) {
     GuestLines lines;
     for (const Guest& guest : view.guests()) {
         // A node's name has only letters, digits and hyphens, so nothing needs escaping.
-        lines.push_back({guest.id, '"' + std::to_string(guest.id) + "\": { \"node\": \"" +
-                                       guest.node + "\", \"type\": \"" + name_of(guest.type) +
-                                       "\", \"version\": "});
+        lines.push_back(
+            {guest.id, totem::text(R"("{}": {{ "node": "{}", "type": "{}", "version": )", guest.id,
+                                   guest.node, name_of(guest.type))});
     }
     return lines;
 }
@@ -55,7 +56,7 @@ bool keeps_guest_lines(const TreeView& before, const TreeView& after,
 }
 
 std::string guests_text(const GuestLines& lines, const PathVersions& versions) {
-    std::string text = "{\n\"version\": " + std::to_string(versions.guests());
+    std::string text = totem::text("{{\n\"version\": {}", versions.guests());
     if (lines.empty()) {
         return text + "\n}\n";
     }

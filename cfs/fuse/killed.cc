@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "totem/core/text.h"
+
 namespace cfs {
 
 namespace {
@@ -25,7 +27,7 @@ constexpr std::uint64_t kEndedBySignal = 0x7F;  // as wait(2) has it
 }  // namespace
 
 bool is_killed(pid_t thread) {
-    std::ifstream in("/proc/" + std::to_string(thread) + "/stat");
+    std::ifstream in(totem::text("/proc/{}/stat", thread));
     std::string text;
     std::getline(in, text, '\0');  // all of it; an iterator would throw when the thread is gone
     // The name may have blanks and brackets itself.

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -140,9 +141,9 @@ totem::Result<Limits> parse_limits(std::string_view text, Limits present) {
         text.remove_prefix(std::min(end + 1, text.size()));
     }
     if (!valid(present) || present.file_bytes_max > kFileBytesMax) {
-        return std::unexpected{"file_bytes must be at most " + std::to_string(kFileBytesMax) +
-                               ", name_bytes from 1 to " + std::to_string(kNameBytesCeiling) +
-                               ", and inodes at least 1"};
+        return std::unexpected{totem::text(
+            "file_bytes must be at most {}, name_bytes from 1 to {}, and inodes at least 1",
+            kFileBytesMax, kNameBytesCeiling)};
     }
     return present;
 }
@@ -150,11 +151,8 @@ totem::Result<Limits> parse_limits(std::string_view text, Limits present) {
 std::string limits_text(const Limits& limits) {
     std::string text;
     for (const Limit& limit : kLimits) {
-        std::visit(
-            [&](auto member) {
-                text += std::string(limit.name) + ' ' + std::to_string(limits.*member) + '\n';
-            },
-            limit.value);
+        std::visit([&](auto member) { text += totem::text("{} {}\n", limit.name, limits.*member); },
+                   limit.value);
     }
     return text;
 }

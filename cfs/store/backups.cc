@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "totem/core/text.h"
+
 namespace cfs {
 
 namespace {
@@ -66,7 +68,7 @@ std::string new_backup_path(const std::string& directory, const std::string& nam
     const std::string base = directory + "/" + name + "." + utc_stamp();
     std::string path = base;
     for (int again = 1; ::access(path.c_str(), F_OK) == 0; ++again) {
-        path = base + "." + std::to_string(again);
+        path = totem::text("{}.{}", base, again);
     }
     return path;
 }

@@ -11,6 +11,7 @@
 
 #include "cfs/store/replacement.h"
 #include "cfs/store/sqlite_open.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -26,8 +27,7 @@ constexpr std::chrono::hours kScrubEvery{1};
 constexpr std::array<const char*, 2> kSuffixes{"", "-wal"};
 
 std::string mark_text(const StoreMark& mark) {
-    return "operation " + std::to_string(mark.position.index) + " in epoch " +
-           std::to_string(mark.promise);
+    return totem::text("operation {} in epoch {}", mark.position.index, mark.promise);
 }
 
 // Syncing a file that has grown also commits the filesystem's journal, so the log grows in steps.

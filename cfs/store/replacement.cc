@@ -12,6 +12,7 @@
 #include "cfs/store/backups.h"
 #include "cfs/store/mark_file.h"
 #include "cfs/store/sqlite_open.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 
 namespace cfs {
@@ -174,8 +175,8 @@ Sentence accept_older_state(SqliteOptions options) {
     const TreeView& tree = remains.state.tree();
     return content.image.records.empty()
                ? "No files could be read from " + options.path
-               : "Accepted " + source.path + ": " + std::to_string(tree.summary().inodes - 1) +
-                     " files and directories, version " + std::to_string(tree.version());
+               : totem::text("Accepted {}: {} files and directories, version {}", source.path,
+                             tree.summary().inodes - 1, tree.version());
 }
 
 }  // namespace cfs

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cfs/store/sqlite_rows.h"
+#include "totem/core/text.h"
 
 namespace cfs::sqlite {
 
@@ -108,7 +109,7 @@ bool read_aside(Database& database, std::uint64_t id, Aside& aside, std::string&
     Statement head(database, "SELECT time, reason FROM aside WHERE id = ?");
     head.bind(id);
     if (!head.step()) {
-        problem = "nothing was put aside under number " + std::to_string(id);
+        problem = totem::text("nothing was put aside under number {}", id);
         return false;
     }
     aside.time = head.number();

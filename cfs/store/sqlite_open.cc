@@ -13,6 +13,7 @@
 #include "cfs/store/sqlite_quota.h"
 #include "cfs/store/sqlite_rows.h"
 #include "cfs/store/sqlite_store.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/net/file_descriptor.h"
 
@@ -55,8 +56,9 @@ std::optional<StoreError> check_header(const Header& header, const std::string& 
     }
     const std::uint32_t format = word_at(header, kUserVersionAt);
     if (format > kJournalFormat) {
-        return StoreError{StoreErrorKind::kNewer, path + ": made by a later version (format " +
-                                                      std::to_string(format) + "), left as it is"};
+        return StoreError{
+            StoreErrorKind::kNewer,
+            totem::text("{}: made by a later version (format {}), left as it is", path, format)};
     }
     if (header[kWriteVersionAt] > 2) {  // sqlite would open it for reading only
         return StoreError{StoreErrorKind::kDamaged, path + ": damaged: its header is invalid"};
@@ -252,10 +254,10 @@ totem::Result<Database, StoreError> open_for_writing(const std::string& path, bo
         return std::unexpected{*refused};
     }
     if (const LogCheck log = check_log(path + "-wal"); log.damaged && !accept_cut_log) {
-        return std::unexpected{StoreError{StoreErrorKind::kDamaged,
-                                          path + "-wal: damaged: frame " +
-                                              std::to_string(log.frames + 1) +
-                                              " is invalid, and later transactions follow it"}};
+        return std::unexpected{StoreError{
+            StoreErrorKind::kDamaged,
+            totem::text("{}-wal: damaged: frame {} is invalid, and later transactions follow it",
+                        path, log.frames + 1)}};
     }
     Database database = open_handle(path, SQLITE_OPEN_READWRITE);
     if (!database || !execute(database, kOpened)) {

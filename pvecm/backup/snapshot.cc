@@ -6,13 +6,14 @@
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/tree_stream.h"
 #include "cfs/control/snapshot.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
 Cfsd::Result<cfs::State> fetch_tree(const Cfsd& cfsd) {
     const auto now = std::chrono::steady_clock::now().time_since_epoch().count();
     cfs::control::Request request{.command = std::string(cfs::control::kSnapshot),
-                                  .set = std::to_string(::getpid()) + '-' + std::to_string(now)};
+                                  .set = totem::text("{}-{}", ::getpid(), now)};
     std::string stream;
     for (bool more = true; more;) {
         const auto page = cfsd.call(request);

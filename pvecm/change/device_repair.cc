@@ -13,6 +13,7 @@
 #include "pvecm/change/staged_change.h"
 #include "totem/config/device.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totem/process/wait_until.h"
 #include "totemctl/health/device_probe.h"
 #include "totemctl/health/host_file.h"
@@ -268,8 +269,9 @@ class DeviceRepair {
         if (config.quorum.device.model.empty()) {
             return config.nodes.size() == 1
                        ? "The QDevice stays paused until a second node joins."
-                       : "The QDevice is paused, because " + std::to_string(config.nodes.size()) +
-                             " nodes need no deciding vote.";
+                       : totem::text(
+                             "The QDevice is paused, because {} nodes need no deciding vote.",
+                             config.nodes.size());
         }
         return config.nodes.size() == 1
                    ? "The QDevice votes, and this node needs that vote for quorum. Add a node, or "

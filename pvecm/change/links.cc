@@ -8,6 +8,7 @@
 #include "pvecm/network_options.h"
 #include "totem/config/local_node.h"
 #include "totem/config/networks.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -18,10 +19,10 @@ using reconfig::change::Stage;
 namespace {
 
 std::string ring_key(std::uint32_t position, std::uint8_t link) {
-    return "nodelist.node." + std::to_string(position) + ".ring" + std::to_string(link) + "_addr";
+    return totem::text("nodelist.node.{}.ring{}_addr", position, link);
 }
 
-std::string interface_path(std::uint8_t link) { return "totem.interface." + std::to_string(link); }
+std::string interface_path(std::uint8_t link) { return totem::text("totem.interface.{}", link); }
 
 // Lets the file use both address families if `address` is of the one that it excludes.
 void allow_family(ConfigEditor& editor, config::IpVersion version, const std::string& address) {
@@ -33,7 +34,7 @@ void allow_family(ConfigEditor& editor, config::IpVersion version, const std::st
 
 std::string link_subject(Links::Verb verb, std::uint8_t link) {
     constexpr std::array kVerbs{"link add ", "link remove ", "link move ", "link priority "};
-    return kVerbs.at(static_cast<std::size_t>(verb)) + std::to_string(link);
+    return totem::text("{}{}", kVerbs.at(static_cast<std::size_t>(verb)), link);
 }
 
 std::string spare_port(const config::ClusterConfig& cluster, std::uint8_t link) {
@@ -106,15 +107,16 @@ Result<void> Links::load() {
     options_.request.written =
         interrupted_ && ((verb_ == Verb::kAdd && exists) || (verb_ == Verb::kRemove && !exists));
     if (!options_.request.written && exists == (verb_ == Verb::kAdd)) {
-        return std::unexpected{"link " + std::to_string(link_) +
-                               (exists ? " exists already. pvecm link move changes its addresses"
-                                       : " does not exist. totemctl cfg -s lists the links")};
+        return std::unexpected{
+            totem::text("link {}{}", link_,
+                        exists ? " exists already. pvecm link move changes its addresses"
+                               : " does not exist. totemctl cfg -s lists the links")};
     }
     options_.stages[Stage::kOrigin] = draft_->text();
     // An id that is derived from an address would change with it.
     for (const config::ResolvedNode& node : nodes_) {
         if (config_.nodes[node.pos].nodeid == 0) {
-            draft_->editor().set("nodelist.node." + std::to_string(node.pos) + ".nodeid",
+            draft_->editor().set(totem::text("nodelist.node.{}.nodeid", node.pos),
                                  std::to_string(raw(node.id)));
         }
     }
@@ -191,8 +193,8 @@ Result<void> Links::plan_add(const std::vector<std::string>& assignments) {
     ConfigEditor& editor = draft_->editor();
     if (options_.request.written) {
         if (addresses != addresses_on(link_)) {
-            return std::unexpected{"link " + std::to_string(link_) +
-                                   " exists already. pvecm link move changes its addresses"};
+            return std::unexpected{totem::text(
+                "link {} exists already. pvecm link move changes its addresses", link_)};
         }
         ConfigEditor origin = editor;
         drop_link(origin, link_);
@@ -212,8 +214,8 @@ Result<void> Links::plan_add(const std::vector<std::string>& assignments) {
 
 Result<void> Links::plan_remove() {
     if (!options_.request.written && config_.networks.size() == 1) {
-        return std::unexpected{"link " + std::to_string(link_) +
-                               " is the only one. pvecm link move changes its addresses"};
+        return std::unexpected{
+            totem::text("link {} is the only one. pvecm link move changes its addresses", link_)};
     }
     drop_link(draft_->editor(), link_);
     // corosync can run the file again, but refuses a priority on udp and udpu.

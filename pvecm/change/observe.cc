@@ -10,6 +10,7 @@
 #include "totem/config/device.h"
 #include "totem/config/quorum_check.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -38,8 +39,8 @@ std::set<totem::LinkId> working_links(const MapKeys& paths, bool knet, totem::No
     std::set<totem::LinkId> links;
     for (std::uint8_t link = 0; link <= config::kLinkMax; ++link) {
         const auto found =
-            paths.find((knet ? "stats.knet.node" : "stats.path.node") + std::to_string(raw(node)) +
-                       ".link" + std::to_string(link) + (knet ? ".connected" : ".state"));
+            paths.find(totem::text("{}{}.link{}{}", knet ? "stats.knet.node" : "stats.path.node",
+                                   raw(node), link, knet ? ".connected" : ".state"));
         if (found != paths.end() &&
             (found->second == "up" || found->second == "degraded" || found->second == "1")) {
             links.insert(totem::LinkId{link});
@@ -120,7 +121,7 @@ Result<change::Observation> observe(Context& context, const config::ClusterConfi
     }
     const bool by_device = seen.device_voting && node_votes < view->sums.threshold;
     for (const Member& member : view->members) {
-        const std::string prefix = "runtime.members." + std::to_string(raw(member.id));
+        const std::string prefix = totem::text("runtime.members.{}", raw(member.id));
         seen.members[member.id] = {
             .running = number_at(*versions, prefix + ".config_version").value_or(0),
             .stored = number_at(*versions, prefix + ".config_stored_version"),

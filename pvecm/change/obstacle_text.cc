@@ -12,8 +12,8 @@ namespace {
 using reconfig::change::Obstacle;
 
 std::string share_text(const Obstacle& obstacle) {
-    return "only " + std::to_string(obstacle.votes) + " of " +
-           votes_text(static_cast<std::uint32_t>(obstacle.total));
+    return totem::text("only {} of {}", obstacle.votes,
+                       votes_text(static_cast<std::uint32_t>(obstacle.total)));
 }
 
 std::string lost_quorum_text(const Obstacle& obstacle, const std::string& who) {
@@ -68,7 +68,7 @@ std::string sleep_obstacle_text(const Context& context, Obstacle::Kind kind,
 
 std::string names_text(const reconfig::change::Nodes& nodes, const NodeNames& names) {
     return totem::joined(nodes, ", ", [&](totem::NodeId node) {
-        return names.contains(node) ? names.at(node) : "node " + std::to_string(raw(node));
+        return names.contains(node) ? names.at(node) : totem::text("node {}", raw(node));
     });
 }
 

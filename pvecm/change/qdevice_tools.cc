@@ -9,6 +9,7 @@
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/config_change.h"
 #include "pvecm/system/run_program.h"
+#include "totem/core/text.h"
 #include "totem/host/config_file.h"
 #include "totem/host/durable_file.h"
 #include "totem/process/child_process.h"
@@ -85,7 +86,7 @@ Result<std::string> run_on_arbiter(const std::string& host, std::string_view scr
                  ? " failed for the reason above"
                  : " over ssh failed. Without root's ssh there, add: -archive FILE")};
     }
-    auto output = read_text("/proc/self/fd/" + std::to_string(out.get()));
+    auto output = read_text(totem::text("/proc/self/fd/{}", out.get()));
     if (!output) {
         return output;
     }

@@ -19,6 +19,7 @@
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/system/run_program.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 
 namespace pvecm {
@@ -119,7 +120,7 @@ Result<void> keep_archive(const Context& context, const std::string& bytes) {
     if (const auto kept = read_text(path); kept && *kept == bytes) {
         return {};
     }
-    const std::string temporary = path + '.' + std::to_string(::getpid());
+    const std::string temporary = totem::text("{}.{}", path, ::getpid());
     std::error_code ignored;
     std::filesystem::create_directory(std::filesystem::path(path).parent_path(), ignored);
     std::ofstream file(temporary, std::ios::binary);
@@ -233,9 +234,10 @@ Result<void> QnetdArchive::await_qnetd(Context& context, const QnetdAddress& qne
     std::string shown;
     for (Result<void> runs; !(runs = check_qnetd(qnetd, authority_));) {
         if (std::chrono::steady_clock::now() >= deadline) {
-            return std::unexpected{"gave up after " + std::to_string(kUnpackTimeout.count()) +
-                                   " minutes: " + runs.error() +
-                                   ". The cluster is unchanged. Repeat the command to go on"};
+            return std::unexpected{
+                totem::text("gave up after {} minutes: {}. The cluster is unchanged. Repeat the "
+                            "command to go on",
+                            kUnpackTimeout.count(), runs.error())};
         }
         if (runs.error() != shown) {
             context.out << (shown.empty() ? unpack_instructions(qnetd.host, path) : "")

@@ -5,6 +5,7 @@
 #include <ostream>
 
 #include "totem/config/abridge.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -62,8 +63,8 @@ std::string difference_line(const Difference& one) {
 
 std::string uptake_line(const NodeUptake& node) {
     if (node.state == NodeUptake::State::kNotApplied) {
-        return node.name + ": still runs version " + std::to_string(node.version) +
-               "; pvecm status there shows why\n";
+        return totem::text("{}: still runs version {}; pvecm status there shows why\n", node.name,
+                           node.version);
     }
     return node.name + (node.state == NodeUptake::State::kApplied ? ": applied\n" : ": offline\n");
 }
@@ -96,7 +97,7 @@ std::string report_text(const ConfigReport& report, bool json) {
             '\n';
     }
     if (report.version != 0) {
-        text += "Wrote version " + std::to_string(report.version) + ".\n";
+        text += totem::text("Wrote version {}.\n", report.version);
     }
     for (const NodeUptake& node : report.nodes) {
         text += uptake_line(node);

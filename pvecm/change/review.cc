@@ -11,6 +11,7 @@
 #include "totem/config/device_check.h"
 #include "totem/core/parse_number.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totemctl/health/host_file.h"
 #include "totemctl/health/status_blocks.h"
 
@@ -121,9 +122,10 @@ ConfigReview review_config(Context& context, const std::string& text,
     if (moved > 1) {
         review.warnings.push_back(
             {file_name, 0,
-             "this changes " + std::to_string(moved) +
-                 " votes at once, so nodes that miss the change might keep a quorum of their own. "
-                 "It is safer to add or remove one vote with each file"});
+             totem::text(
+                 "this changes {} votes at once, so nodes that miss the change might keep a quorum "
+                 "of their own. It is safer to add or remove one vote with each file",
+                 moved)});
     }
     std::vector<totem::NodeId> members;
     if (const auto view = context.cluster.look()) {
@@ -174,8 +176,8 @@ std::vector<NodeUptake> uptake_of(Context& context, const WrittenConfig& written
     for (const config::ResolvedNode& node : nodes_of(context, written.text)) {
         NodeUptake& one = found.emplace_back(NodeUptake{label_of(node), raw(node.id)});
         if (view && is_member(*view, node.id)) {
-            one.version = map_number(
-                context, "runtime.members." + std::to_string(one.id) + ".config_version");
+            one.version =
+                map_number(context, totem::text("runtime.members.{}.config_version", one.id));
             one.state = one.version >= written.version ? NodeUptake::State::kApplied
                                                        : NodeUptake::State::kNotApplied;
         }

@@ -10,6 +10,7 @@
 
 #include "pvecm/config_change.h"
 #include "totem/config/editor.h"
+#include "totem/core/text.h"
 #include "totem/host/config_file.h"
 
 namespace pvecm {
@@ -102,7 +103,7 @@ void match_sections(config::ConfigEditor& editor, const MapKeys& running) {
         const auto next = running.lower_bound(section + '.');
         return next != running.end() && next->first.starts_with(section + '.');
     };
-    const auto node = [](unsigned position) { return "nodelist.node." + std::to_string(position); };
+    const auto node = [](unsigned position) { return totem::text("nodelist.node.{}", position); };
     unsigned nodes = 0;
     for (; runs(node(nodes)); ++nodes) {
         if (!editor.has_section(node(nodes))) {
@@ -113,7 +114,7 @@ void match_sections(config::ConfigEditor& editor, const MapKeys& running) {
         editor.remove_node(nodes);
     }
     for (unsigned link = 0; link <= config::kLinkMax; ++link) {
-        if (const std::string section = "totem.interface." + std::to_string(link); !runs(section)) {
+        if (const std::string section = totem::text("totem.interface.{}", link); !runs(section)) {
             editor.remove_section(section);
         }
     }

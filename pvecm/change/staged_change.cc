@@ -11,6 +11,7 @@
 #include "pvecm/change/review.h"
 #include "reconfig/change/forecast.h"
 #include "totem/config/timers.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 
 namespace pvecm {
@@ -152,10 +153,12 @@ Result<void> StagedChange::run() {
         return {};
     }
     if (!change_->undo()) {
-        return written_ ? std::unexpected{done.error() + "\nThe change is unfinished, at version " +
-                                          std::to_string(written_->version) +
-                                          ". Repeat the command to finish it"}
-                        : done;
+        return written_
+                   ? std::unexpected{totem::text(
+                         "{}\n"
+                         "The change is unfinished, at version {}. Repeat the command to finish it",
+                         done.error(), written_->version)}
+                   : done;
     }
     if (const auto undone = run_steps(); !undone) {
         return std::unexpected{done.error() + "\nUndoing the change failed: " + undone.error() +
@@ -261,9 +264,9 @@ Result<void> StagedChange::set_expected(std::uint32_t votes, const change::Obser
     if (std::exchange(logged_votes_, votes) != votes) {
         const change::Nodes listed = options_.request.from.ids();
         context_.host.log(
-            "expected votes set to " + std::to_string(votes) + " by " +
-            context_.host.operator_name() + ", for " + subject_ +
-            "; missing nodes: " + names_text(change::without(listed, seen.online(listed)), names_));
+            totem::text("expected votes set to {} by {}, for {}; missing nodes: {}", votes,
+                        context_.host.operator_name(), subject_,
+                        names_text(change::without(listed, seen.online(listed)), names_)));
     }
     return {};
 }

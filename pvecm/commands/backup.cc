@@ -29,6 +29,7 @@
 #include "pvecm/conflict/restore.h"
 #include "pvecm/tree_path.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -314,11 +315,11 @@ class Restoration {
         std::ostringstream preview;
         preview.exceptions(std::ios::badbit);  // lack of memory must not shorten it silently
         list({preview, directory_});
-        const dialog::Question question{.text = std::move(preview).str() +
-                                                "Files to replace or remove, on all nodes: " +
-                                                std::to_string(lost) + ". Go on?",
-                                        .unattended = dialog::Unattended::kRefusesUnlessPiped,
-                                        .on_stderr = true};
+        const dialog::Question question{
+            .text = totem::text("{}Files to replace or remove, on all nodes: {}. Go on?",
+                                std::move(preview).str(), lost),
+            .unattended = dialog::Unattended::kRefusesUnlessPiped,
+            .on_stderr = true};
         return dialog::agrees(*context_, question)
                    ? kDone
                    : fail(*context_, "nothing was restored (in scripts: pvecm restore -yes)");

@@ -15,6 +15,7 @@
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/conflict/restore.h"
 #include "pvecm/tree_path.h"
+#include "totem/core/text.h"
 #include "totem/process/wait_until.h"
 
 namespace pvecm {
@@ -69,7 +70,7 @@ std::string describe(const std::optional<control::File>& file) {
         return "absent";
     }
     return file->type == control::kRegular
-               ? std::to_string(file->size) + " bytes, " + file_time_text(file->mtime)
+               ? totem::text("{} bytes, {}", file->size, file_time_text(file->mtime))
                : file->type;
 }
 
@@ -351,8 +352,8 @@ bool may_dismiss(const Run& run) {
     if (unrestored == 0) {
         return true;
     }
-    const std::string text = "Saved changes that are not in " + run.cfsd.mount() + ": " +
-                             std::to_string(unrestored) + ". Delete them?";
+    const std::string text = totem::text("Saved changes that are not in {}: {}. Delete them?",
+                                         run.cfsd.mount(), unrestored);
     return dialog::agrees(run.context, {text, dialog::Unattended::kRefusesUnlessPiped, true});
 }
 

@@ -24,6 +24,7 @@
 #include "pvecm/new_cluster.h"
 #include "pvecm/proxmox/proxmox.h"
 #include "totem/config/examine.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/net/packet_seal.h"
 
@@ -72,9 +73,9 @@ Result<void> verdict_on(Host& host, const std::string& text, const std::string& 
                    (link.local.scope == 0 || link.local.scope == one.index);
         });
         if (times != 1) {
-            return std::unexpected{"ring" + std::to_string(static_cast<unsigned>(link.number)) +
-                                   ": cannot use IP '" + link.local.to_string() +
-                                   "', it must be configured exactly once on local node!"};
+            return std::unexpected{totem::text(
+                "ring{}: cannot use IP '{}', it must be configured exactly once on local node!",
+                static_cast<unsigned>(link.number), link.local.to_string())};
         }
     }
     return {};

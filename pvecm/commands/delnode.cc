@@ -31,8 +31,8 @@ bool wants_directory_removed(Context& context, const Values& values, const std::
         return values.flag("purge");
     }
     const std::size_t files = count_node_files(context, name);
-    std::string what = node_directory(context, name).string() + " with its " +
-                       std::to_string(files) + (files == 1 ? " file" : " files");
+    std::string what = totem::text("{} with its {}{}", node_directory(context, name).string(),
+                                   files, files == 1 ? " file" : " files");
     if (const guests::Lines ids = renaming::guests_of_node(context, name); !ids.empty()) {
         what += std::string(", including the configuration of the ") +
                 (ids.size() == 1 ? "guest " : "guests ") + totem::joined(ids);
@@ -82,12 +82,13 @@ bool keeps_device_paused(Context& context, const Values& values) {
     if (values.flag("yes") || context.caller.kind != dialog::Caller::Kind::kTerminal) {
         return true;
     }
-    const std::string question =
-        "The QDevice is paused. With its vote, the " + std::to_string(*nodes) +
-        " nodes that remain survive one more failure.\n"
+    const std::string question = totem::text(
+        "The QDevice is paused. With its vote, the {} nodes that remain survive one more failure.\n"
         "Answer no if a node is about to join through Proxmox's web interface. That node would "
         "lack the vote until you run 'pvecm qdevice repair', and could lose quorum when another "
-        "node stops.\nResume the QDevice?";
+        "node stops.\n"
+        "Resume the QDevice?",
+        *nodes);
     return !dialog::agrees(context, {question});
 }
 

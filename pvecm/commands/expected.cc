@@ -21,6 +21,7 @@
 #include "pvecm/lowered_votes.h"
 #include "pvecm/proxmox/proxmox.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 #include "totem/core/votes.h"
 #include "totem/process/wait_until.h"
 #include "totemctl/engine/quorum_text.h"
@@ -55,11 +56,11 @@ constexpr const char* kTakenOverWarning =
     "that 'pvecm explain' prints here.\n";
 
 bool wants(Context& context, const View& view, std::uint32_t votes) {
-    const std::string question =
+    const std::string question = totem::text(
         "If these nodes are running but cut off, both partitions will act independently, and only "
-        "one side's changes to the files will be kept. Make sure that they are off.\nExpect " +
-        votes_text(votes) + " instead of " + std::to_string(view.sums.highest_expected) +
-        " until they return?";
+        "one side's changes to the files will be kept. Make sure that they are off.\n"
+        "Expect {} instead of {} until they return?",
+        votes_text(votes), view.sums.highest_expected);
     // Scripts on Proxmox VE were written for a pvecm that asks nothing.
     const auto unattended = Proxmox::of(context) ? dialog::Unattended::kAgreesUnlessPiped
                                                  : dialog::Unattended::kRefusesUnlessPiped;
@@ -115,7 +116,7 @@ void await_cfsd_after_override(Context& context) {
     };
     const auto settled = [&] {
         files = totemctl::health::read_files_status(paths_of(context));
-        return done() || std::ranges::count(kLastingReasons, std::string_view{files.reason}) != 0;
+        return done() || std::ranges::contains(kLastingReasons, std::string_view{files.reason});
     };
     if (!totem::process::wait_until(settled, longest_wait_for_cfsd(context)) || !done()) {
         context.err << "The expected votes are set, but /etc/pve is not writable: "
@@ -129,9 +130,9 @@ int set(Context& context, const View& view, std::uint32_t votes) {
         return kRefused;
     }
     const auto missing = missing_nodes(view);
-    context.host.log("expected votes set from " + std::to_string(view.sums.highest_expected) +
-                     " to " + std::to_string(votes) + " by " + context.host.operator_name() +
-                     "; missing nodes: " + (missing.empty() ? "none" : to_string(missing)));
+    context.host.log(totem::text("expected votes set from {} to {} by {}; missing nodes: {}",
+                                 view.sums.highest_expected, votes, context.host.operator_name(),
+                                 missing.empty() ? "none" : to_string(missing)));
     if (!context.cfsd_socket.empty() && totem::Votes::majority_of(votes) <= view.sums.total) {
         await_cfsd_after_override(context);
     }

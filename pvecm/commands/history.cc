@@ -25,6 +25,7 @@
 #include "pvecm/membership/node_directory.h"
 #include "pvecm/tree_path.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 #include "totem/host/follow_quorum.h"
 
 namespace pvecm {
@@ -210,10 +211,9 @@ std::string revert_text(const Run& run, const Reverted& done) {
         return "Moved " + printable_path(run.cfsd.mount() + done.moved_from) + " back to " + file +
                '.';
     }
-    return done.result == "removed"
-               ? "Removed " + file + ", which did not exist then."
-               : "Restored " + file + " to version " + std::to_string(done.to.number) + " of " +
-                     file_time_text(done.to.time) + '.';
+    return done.result == "removed" ? "Removed " + file + ", which did not exist then."
+                                    : totem::text("Restored {} to version {} of {}.", file,
+                                                  done.to.number, file_time_text(done.to.time));
 }
 
 int revert_one_file(Run& run, const FileVersion& last) {

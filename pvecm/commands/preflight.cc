@@ -9,6 +9,7 @@
 #include "pvecm/preflight/session.h"
 #include "pvecm/preflight/verdict.h"
 #include "totem/config/examine.h"
+#include "totem/core/text.h"
 #include "totem/host/history.h"
 #include "totem/process/read_file.h"
 
@@ -89,7 +90,7 @@ void draw_progress(std::ostream& err, double done) {
 
 Result<Survey> take_survey(Context& context, const Values& values) {
     if (values.rest().size() > kPeersMax) {
-        return std::unexpected{"at most " + std::to_string(kPeersMax) + " peers can be tested"};
+        return std::unexpected{totem::text("at most {} peers can be tested", kPeersMax)};
     }
     Session session;
     if (const auto done = session.connect(context, values.rest()); !done) {

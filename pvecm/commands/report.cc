@@ -20,6 +20,7 @@
 #include "pvecm/remote/node_login.h"
 #include "pvecm/report/archive.h"
 #include "totem/config/load.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -157,7 +158,7 @@ Result<void> write_report(Context& context, const Values& values) {
     if (values.rest().size() > 1) {
         return std::unexpected{"too many arguments: name one file, or none"};
     }
-    const std::string top = "quorate-report-" + std::to_string(std::time(nullptr));
+    const std::string top = totem::text("quorate-report-{}", std::time(nullptr));
     const std::string path = values.rest().empty() ? top + ".tar.gz" : values.rest().front();
     if (auto done = check_target(context, path); !done) {
         return done;

@@ -14,6 +14,7 @@
 #include "pvecm/diagnosis/watch.h"
 #include "pvecm/lowered_votes.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totem/host/history.h"
 #include "totem/process/probe.h"
 #include "totemctl/engine/quorum_json.h"
@@ -39,11 +40,15 @@ std::string cluster_information(const Context& context, bool json) {
                                               {"config_version", totem.config_version},
                                               {"transport", to_string(totem.transport)}});
     }
-    return "Cluster information\n-------------------\nName:             " +
-           totem::printable_text(totem.cluster_name) +
-           "\nConfig Version:   " + std::to_string(totem.config_version) +
-           "\nTransport:        " + to_string(totem.transport) +
-           "\nSecure auth:      " + (totem.secauth ? "on" : "off") + "\n\n";
+    return totem::text(
+        "Cluster information\n"
+        "-------------------\n"
+        "Name:             {}\n"
+        "Config Version:   {}\n"
+        "Transport:        {}\n"
+        "Secure auth:      {}\n\n",
+        totem::printable_text(totem.cluster_name), totem.config_version, to_string(totem.transport),
+        totem.secauth ? "on" : "off");
 }
 
 // The defaults of missing lines come from the state directory, whose disk may hang.

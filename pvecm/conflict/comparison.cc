@@ -46,7 +46,7 @@ std::map<std::string, std::string> other_guests(const std::vector<ListedFile>& c
     std::map<std::string, std::string> paths;
     for (const ListedFile& file : current) {
         const std::string name = guest_name(file);
-        if (!name.empty() && std::ranges::count(saved, file.path, &ListedFile::path) == 0) {
+        if (!name.empty() && !std::ranges::contains(saved, file.path, &ListedFile::path)) {
             paths[name] = file.path;
         }
     }
@@ -89,7 +89,7 @@ std::optional<std::uint32_t> node_called(const std::string& word, const FilesSta
 }
 
 std::uint32_t holder_of(const FilesStatus& status, const cfs::control::SavedSet& set) {
-    const bool here = set.nodes.empty() || std::ranges::count(set.nodes, status.node) > 0;
+    const bool here = set.nodes.empty() || std::ranges::contains(set.nodes, status.node);
     return here ? status.node : set.nodes.front();
 }
 

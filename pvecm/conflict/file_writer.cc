@@ -59,7 +59,7 @@ std::string last_name(const std::string& path) { return path.substr(path.rfind('
 // and nothing has to be deleted on the guess that it is one.
 std::string draft_name(const std::string& path, std::string_view content) {
     const std::hash<std::string_view> hash;
-    return ".restore.tmp." + std::to_string(hash(path + '/' + std::to_string(hash(content))));
+    return totem::text(".restore.tmp.{}", hash(totem::text("{}/{}", path, hash(content))));
 }
 
 }  // namespace

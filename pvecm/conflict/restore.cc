@@ -128,18 +128,19 @@ std::string replacement_question(const std::vector<SavedFile>& files) {
             moved.push_back(totem::text("{} from {} to {}", id, node, target->second));
         }
     }
-    return "Files and directories that would be deleted: " + std::to_string(deletions) + '\n' +
-           (deleted.empty() ? ""
-                            : "Guests that would be deleted: " + totem::joined(deleted) + '\n') +
-           (moved.empty() ? ""
-                          : "Guests that would move, or be replaced by another with their id: " +
-                                totem::joined(moved) + '\n') +
-           "Replace or delete these current files?";
+    return totem::text(
+        "Files and directories that would be deleted: {}\n"
+        "{}{}Replace or delete these current files?",
+        deletions,
+        deleted.empty() ? "" : "Guests that would be deleted: " + totem::joined(deleted) + '\n',
+        moved.empty() ? ""
+                      : "Guests that would move, or be replaced by another with their id: " +
+                            totem::joined(moved) + '\n');
 }
 
 std::string not_restored_text(std::size_t files) {
-    return "Files that were not restored: " + std::to_string(files) +
-           ". Repeat the command once the cause is gone.";
+    return totem::text(
+        "Files that were not restored: {}. Repeat the command once the cause is gone.", files);
 }
 
 }  // namespace pvecm

@@ -65,11 +65,11 @@ std::string path_cell(const health::Path& path, bool figures) {
     }
     if (figures && path.state != health::PathState::kDown &&
         std::max(path.loss_in, path.loss_out) > 0) {
-        text += ", loss " + std::to_string(path.loss_in.value_or(0)) + " % in, " +
-                std::to_string(path.loss_out.value_or(0)) + " % out";
+        text += totem::text(", loss {} % in, {} % out", path.loss_in.value_or(0),
+                            path.loss_out.value_or(0));
     }
     if (const health::Number mtu = path.mtu_in ? path.mtu_in : path.mtu_out) {
-        text += ", MTU " + std::to_string(*mtu);
+        text += totem::text(", MTU {}", *mtu);
     }
     return text;
 }
@@ -109,7 +109,7 @@ TableRow node_row(const Snapshot& snapshot, const health::NodeFacts& node, bool 
 }
 
 std::string network_title(const health::Path& path) {
-    return "Network " + std::to_string(path.network.value_or(0));
+    return totem::text("Network {}", path.network.value_or(0));
 }
 
 ScreenLines wide_table(const Snapshot& snapshot, bool figures) {
@@ -176,7 +176,7 @@ ScreenLines findings_within(const Snapshot& snapshot, const Screen& screen, std:
             lines.push_back({"Warning: " + say.problem(warnings[i]), Tone::kWarning});
         }
         if (shown < all) {
-            lines.push_back({std::to_string(all - shown) + " more in 'pvecm explain'."});
+            lines.push_back({totem::text("{} more in 'pvecm explain'.", all - shown)});
         }
         if (shown <= 1 || rows_of(lines, screen) <= rows) {
             return lines;
@@ -224,8 +224,7 @@ ScreenLine links_summary(const Snapshot& snapshot) {
         }
     }
     std::string text = totem::joined(links, "; ", [&snapshot](const auto& link) {
-        return "link " + std::to_string(link.first) + ' ' +
-               link_state(Sentences(snapshot), link.second);
+        return totem::text("link {} {}", link.first, link_state(Sentences(snapshot), link.second));
     });
     if (text.empty()) {
         text = snapshot.facts.members().size() == 1 ? "no other member" : "not measured";
@@ -394,8 +393,8 @@ ScreenLines device_view(const Snapshot& snapshot) {
     const std::string place = votes.device_host.empty()
                                   ? ""
                                   : " at " + totemctl::health::printable_path(votes.device_host);
-    ScreenLines lines{{"The quorum device" + place + " has " + std::to_string(votes.device) +
-                       (votes.device == 1 ? " vote." : " votes.")},
+    ScreenLines lines{{totem::text("The quorum device{} has {}{}", place, votes.device,
+                                   votes.device == 1 ? " vote." : " votes.")},
                       {say.quorum()},
                       {""}};
     std::vector<TableRow> rows{{{"Node", "Device"}}};

@@ -19,6 +19,7 @@
 
 #include "pvecm/command.h"
 #include "pvecm/dialog/input_lines.h"
+#include "totem/core/text.h"
 #include "totem/net/file_descriptor.h"
 
 namespace pvecm::dialog {
@@ -33,8 +34,7 @@ bool has_window(int terminal) {
 // Empty if it is unknown.
 std::string stream_path(const std::string& process, int stream) {
     std::error_code ignored;
-    return std::filesystem::read_symlink("/proc/" + process + "/fd/" + std::to_string(stream),
-                                         ignored);
+    return std::filesystem::read_symlink(totem::text("/proc/{}/fd/{}", process, stream), ignored);
 }
 
 Caller::Kind kind_of_terminal(bool shows_output) {

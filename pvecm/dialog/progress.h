@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "pvecm/command.h"
+#include "totem/core/text.h"
 
 namespace pvecm::dialog {
 
@@ -32,8 +33,7 @@ class Progress {
         ++done_;
         if (terminal_ != nullptr && Clock::now() >= next_) {
             next_ = Clock::now() + kInterval;
-            const std::string line =
-                job_ + ": " + std::to_string(done_) + " of " + std::to_string(steps_);
+            const std::string line = totem::text("{}: {} of {}", job_, done_, steps_);
             width_ = line.size();
             *terminal_ << line << '\r' << std::flush;  // so that a message overwrites it
         }

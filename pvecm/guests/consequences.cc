@@ -64,7 +64,7 @@ Sections cron_jobs(const Files& files) {
         for (auto word = program + 1; word != words.end(); ++word) {
             add_option(*word, job);
         }
-        jobs.emplace("vzdump.cron:" + std::to_string(jobs.size() + 1), job);
+        jobs.emplace(totem::text("vzdump.cron:{}", jobs.size() + 1), job);
     }
     return jobs;
 }

@@ -7,6 +7,8 @@
 #include <boost/algorithm/string/split.hpp>
 #include <boost/algorithm/string/trim.hpp>
 
+#include "totem/core/text.h"
+
 namespace pvecm::guests {
 
 std::string_view text_of(const Files& files, std::string_view path) {
@@ -64,7 +66,7 @@ totem::Result<Sections> parse_sections(std::string_view text, bool typed) {
     Section* current = nullptr;  // an empty line ends it
     std::size_t number = 0;
     for (const std::string_view whole : lines_of(text)) {
-        const std::string place = "line " + std::to_string(++number) + ": ";
+        const std::string place = totem::text("line {}: ", ++number);
         const std::string_view line = trimmed(whole);
         if (line.empty() || line.starts_with('#')) {
             current = line.empty() ? nullptr : current;

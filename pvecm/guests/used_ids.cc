@@ -7,6 +7,7 @@
 
 #include "pvecm/guests/text.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace pvecm::guests {
 
@@ -41,7 +42,7 @@ std::string merged_used_ids(std::string_view one, std::string_view other) {
         for (; next != ranges.end() && next->first <= last + 1; ++next) {
             last = std::max(last, next->second);
         }
-        text += std::to_string(first) + (first == last ? "" : '-' + std::to_string(last)) + '\n';
+        text += totem::text("{}{}\n", first, first == last ? "" : totem::text("-{}", last));
     }
     return text;
 }

@@ -18,6 +18,7 @@
 #include "pvecm/history/file_lock.h"
 #include "pvecm/membership/node_directory.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -73,7 +74,7 @@ class Revert {
         plan_directories();
         if (run_->removals.empty() && (plan_.empty() || run_->end)) {
             const std::string version =
-                run_->end ? " with version " + std::to_string(*run_->end) : "";
+                run_->end ? totem::text(" with version {}", *run_->end) : "";
             return fail("the history has no removal" + version + " below " + label() +
                         history_.see_log(run_->directory));
         }
@@ -230,9 +231,8 @@ class Revert {
             return "The history has no removal below " + label() + ".\n";
         }
         const FileVersion& last = run_->removals.front();
-        std::string text = "Removals below " + label() + ", ending at " +
-                           file_time_text(last.time) + ": " +
-                           std::to_string(run_->removals.size()) + ".\n";
+        std::string text = totem::text("Removals below {}, ending at {}: {}.\n", label(),
+                                       file_time_text(last.time), run_->removals.size());
         if (!run_->exact()) {
             text +=
                 "warning: this history noticed them only by catching up. Its files may be "

@@ -8,6 +8,7 @@
 
 #include "pvecm/conflict/files_report.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -82,19 +83,19 @@ std::string file_label(const std::string& path) {
 }
 
 std::string version_label(const FileVersion& version) {
-    return file_label(version.path) + '@' + std::to_string(version.number);
+    return totem::text("{}@{}", file_label(version.path), version.number);
 }
 
 std::string FileHistory::command(const std::string& verb, const std::string& path,
                                  std::optional<std::uint64_t> number) const {
     std::string word = cfsd_->mount() + path;
     if (number) {
-        word += '@' + std::to_string(*number);
+        word += totem::text("@{}", *number);
     } else if (word[word.find_last_not_of("0123456789")] == '@') {
         word += '/';  // the end of the name is no version
     }
     return "pvecm " + verb + ' ' + totem::shell_word(word) +
-           (node_ != 0 ? " -node " + std::to_string(node_) : "");
+           (node_ != 0 ? totem::text(" -node {}", node_) : "");
 }
 
 FileHistory::Result<std::string> FileHistory::visit(
@@ -224,7 +225,7 @@ FileHistory::Result<FileVersion> FileHistory::find_own(const std::string& path,
         return history_error(file_label(path) + " is a directory; name a file" + see_log(path));
     }
     return history_error(
-        number ? file_label(path) + " has no version " + std::to_string(*number) + see_log(path)
+        number ? totem::text("{} has no version {}{}", file_label(path), *number, see_log(path))
                : "there is no file " + file_label(path) + ", now or in the history");
 }
 

@@ -55,7 +55,7 @@ std::string lock_for_file(const std::string& path, const std::string& this_node)
     }
     std::string name = file.relative_path();
     // Nearly every release of Proxmox adds a file that ends so.
-    if (!name.ends_with(".cfg") && std::ranges::count(cfs::kWatchedPaths, name) == 0) {
+    if (!name.ends_with(".cfg") && !std::ranges::contains(cfs::kWatchedPaths, name)) {
         return {};
     }
     std::ranges::replace(name, '/', '_');

@@ -59,10 +59,10 @@ std::string details_of(const Run& run, const FileVersion& version, bool discarde
         }
     };
     const bool found = version.action == cfs::control::action::kFound;
-    add(version.exists, std::to_string(version.size) + (version.size == 1 ? " byte" : " bytes"));
+    add(version.exists, totem::text("{}{}", version.size, version.size == 1 ? " byte" : " bytes"));
     add(run.is_closed(version), "root only");
     add(!version.other.empty(), (version.exists ? "from " : "to ") + file_label(version.other));
-    add(version.changes > 1, std::to_string(version.changes) + " changes");
+    add(version.changes > 1, totem::text("{} changes", version.changes));
     add(!version.exact && !found, "by catching up");
     add(discarded, "discarded: see pvecm conflict show");
     add(version.exists && !version.readable, "content not kept");

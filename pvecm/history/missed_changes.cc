@@ -1,11 +1,11 @@
 #include "pvecm/history/missed_changes.h"
 
 #include <algorithm>
-#include <format>
 #include <ranges>
 #include <utility>
 
 #include "pvecm/conflict/files_report.h"
+#include "totem/core/text.h"
 
 namespace pvecm::history {
 
@@ -19,14 +19,14 @@ constexpr std::uint64_t kClockMarginSeconds = 600;
 
 // Without the number, which can differ between nodes after two sides have written.
 std::size_t change_key(const FileVersion& version) {
-    return std::hash<std::string>{}(std::format("{} {} {} {} {} {} {}", version.time, version.node,
+    return std::hash<std::string>{}(totem::text("{} {} {} {} {} {} {}", version.time, version.node,
                                                 version.exists, version.owner_only, version.size,
                                                 version.digest, version.path));
 }
 
 // Each node merges the quick changes of a file in its own way, so their second counts as one.
 std::size_t burst_key(const FileVersion& version) {
-    return std::hash<std::string>{}(std::format("{} {}", version.time, version.path));
+    return std::hash<std::string>{}(totem::text("{} {}", version.time, version.path));
 }
 
 }  // namespace

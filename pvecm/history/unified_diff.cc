@@ -4,13 +4,13 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <filesystem>
-#include <format>
 #include <ranges>
 #include <string_view>
 #include <sys/stat.h>
 #include <system_error>
 
 #include "pvecm/system/run_program.h"
+#include "totem/core/text.h"
 #include "totem/net/file_descriptor.h"
 
 namespace pvecm {
@@ -42,7 +42,7 @@ Cfsd::Result<std::string> compare_in(const fs::path& directory,
     const fs::path to = directory / "to";
     bool written = ::mkdir(from.c_str(), S_IRWXU) == 0 && ::mkdir(to.c_str(), S_IRWXU) == 0;
     for (const auto& [index, pair] : std::views::enumerate(pairs)) {
-        const std::string name = std::format("{:010}", index);
+        const std::string name = totem::text("{:010}", index);
         written = written && write_new(from / name, pair.from.bytes) &&
                   write_new(to / name, pair.to.bytes);
     }
@@ -70,12 +70,12 @@ std::string_view take_line(std::string_view& text) {
 // begins with a letter.
 std::string take_diff(std::string_view& output, const ContentPair& pair) {
     if (take_line(output).starts_with("Binary ")) {
-        return std::format("Binary files {} and {} differ\n", label_of(pair.from),
+        return totem::text("Binary files {} and {} differ\n", label_of(pair.from),
                            label_of(pair.to));
     }
     take_line(output);  // "--- from/N"
     take_line(output);  // "+++ to/N"
-    std::string text = std::format("--- {}\n+++ {}\n", label_of(pair.from), label_of(pair.to));
+    std::string text = totem::text("--- {}\n+++ {}\n", label_of(pair.from), label_of(pair.to));
     while (!output.empty() && std::string_view("@ +-\\").contains(output.front())) {
         text += take_line(output);
     }

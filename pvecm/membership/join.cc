@@ -15,6 +15,7 @@
 #include "pvecm/membership/own_files.h"
 #include "pvecm/membership/sponsor.h"
 #include "pvecm/proxmox/proxmox.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/host/history.h"
 #include "totem/process/wait_until.h"
@@ -60,7 +61,7 @@ bool has_config_of_cluster(const Context& context, const Message& journal) {
 // So that `pvecm add HOST` alone repeats a join.
 void add_missing_options(const Message& journal, NewNode& node) {
     for (unsigned network = 0; network <= totem::config::kLinkMax; ++network) {
-        if (const std::string field = "ring" + std::to_string(network); journal.has(field)) {
+        if (const std::string field = totem::text("ring{}", network); journal.has(field)) {
             node.addresses.emplace(network, journal.text(field));
         }
     }
@@ -305,7 +306,7 @@ Result<void> Join::begin(bool was_interrupted) {
             (resolved ? "this host has the address of another node" : resolved.error())};
     }
     for (const auto& [network, address] : options_.node.addresses) {
-        step("Testing UDP on ring " + std::to_string(network) + ", from and to " + address);
+        step(totem::text("Testing UDP on ring {}, from and to {}", network, address));
     }
     done =
         judge(context_, network_problems(*member_, cluster_.member_id, *resolved), options_.force);

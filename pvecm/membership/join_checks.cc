@@ -37,9 +37,9 @@ constexpr std::int64_t kClockDifferenceMaxMs = 10'000;
 
 std::string blocked_path(const totem::config::ResolvedLink& link, const IpAddress& from,
                          const IpAddress& to) {
-    return "ring" + std::to_string(static_cast<unsigned>(link.number)) + ": UDP from " +
-           from.to_string() + " does not reach " + to.to_string() + " port " +
-           std::to_string(link.port) + ". Check the address and the firewalls";
+    return totem::text(
+        "ring{}: UDP from {} does not reach {} port {}. Check the address and the firewalls",
+        static_cast<unsigned>(link.number), from.to_string(), to.to_string(), link.port);
 }
 
 // The first few configuration files of guests; empty if there are no guests.
@@ -58,8 +58,7 @@ std::string guest_files_text(const Context& context) {
         names.push_back(totem::printable_text(path.string()));
     }
     return totem::joined(names | std::views::take(kNamedMax)) +
-           (names.size() > kNamedMax ? " and " + std::to_string(names.size() - kNamedMax) + " more"
-                                     : "");
+           (names.size() > kNamedMax ? totem::text(" and {} more", names.size() - kNamedMax) : "");
 }
 
 // While the files are mounted.
@@ -158,7 +157,7 @@ Problems address_problems(Context& context, const NewNode& node) {
     Problems problems;
     const auto interfaces = context.host.facts_for({}).interfaces;
     for (const auto& [network, text] : node.addresses) {
-        const std::string ring = "ring" + std::to_string(network) + ": cannot use ";
+        const std::string ring = totem::text("ring{}: cannot use ", network);
         const auto address = resolve_address(context.host, text);
         if (!address) {
             problems.push_back(ring);
@@ -180,7 +179,7 @@ bool can_join_through(const std::string& own, const std::string& member) {
         totem::parse_number<std::uint64_t>(own.substr(start, own.find('.', start) - start))
             .value_or(0);
     const bool is_previous =
-        minor > 0 && member.starts_with(own.substr(0, start) + std::to_string(minor - 1) + '.');
+        minor > 0 && member.starts_with(totem::text("{}{}.", own.substr(0, start), minor - 1));
     return !is_too_old(member) && (member == own || is_previous);
 }
 
@@ -194,10 +193,10 @@ Problems cluster_problems(const ClusterInfo& cluster, const std::string& member)
                            " has " + cluster.release + ". Install the same release on both");
     }
     if (std::abs(cluster.clock_ahead_ms) > kClockDifferenceMaxMs) {
-        problems.push_back("this node's clock is " +
-                           std::to_string((std::abs(cluster.clock_ahead_ms) + 500) / 1000) +
-                           (cluster.clock_ahead_ms > 0 ? " s behind" : " s ahead of") +
-                           " that of " + member + ". Synchronise the clocks");
+        problems.push_back(
+            totem::text("this node's clock is {}{} that of {}. Synchronise the clocks",
+                        (std::abs(cluster.clock_ahead_ms) + 500) / 1000,
+                        cluster.clock_ahead_ms > 0 ? " s behind" : " s ahead of", member));
     }
     return problems;
 }
@@ -244,7 +243,7 @@ Problems device_problems(Context& context, const ClusterInfo& cluster, const New
 
 Problems network_problems(RemoteHost& member, std::uint32_t member_id,
                           const totem::config::ResolvedConfig& config) {
-    const std::string token = "pvecm add probe " + std::to_string(clock_milliseconds()) + ' ';
+    const std::string token = totem::text("pvecm add probe {} ", clock_milliseconds());
     if (const auto done = member.send("probe", {{"token", token}}); !done) {
         return {done.error()};
     }
@@ -291,9 +290,10 @@ Result<void> add_default_address(Context& context, const ClusterInfo& cluster, N
         own = nearby.front();
     }
     if (!own) {
-        return std::unexpected{own.error() +
-                               "\nEnter the address of this node in /etc/hosts, or give it: -link" +
-                               std::to_string(first.link) + " ADDRESS"};
+        return std::unexpected{
+            totem::text("{}\n"
+                        "Enter the address of this node in /etc/hosts, or give it: -link{} ADDRESS",
+                        own.error(), first.link)};
     }
     node.addresses.emplace(first.link, own->to_string());
     return {};

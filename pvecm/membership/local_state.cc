@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/host/example_config.h"
 #include "totem/process/read_file.h"
@@ -37,10 +38,10 @@ fs::path LocalState::journal_path(const Context& context) {
 
 fs::path LocalState::new_backup_path(const std::string& reason) const {
     const std::string base =
-        files_directory_ / "backup" / (reason + '-' + std::to_string(std::time(nullptr)));
+        files_directory_ / "backup" / (totem::text("{}-{}", reason, std::time(nullptr)));
     std::string path = base;
     for (int again = 1; is_present(path); ++again) {
-        path = base + '.' + std::to_string(again);
+        path = totem::text("{}.{}", base, again);
     }
     return path;
 }

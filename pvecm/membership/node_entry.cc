@@ -13,6 +13,7 @@
 #include "totem/config/local_node.h"
 #include "totem/config/networks.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace pvecm::membership {
 
@@ -68,8 +69,9 @@ Result<void> check_networks(Host& host, const NodeConfig& model, const NewNode& 
         }
         const auto found = addresses_of(host, text);
         if (found.empty() || found.front().is_loopback() || !found.front().is_host()) {
-            return std::unexpected{"ring" + std::to_string(network) + ": cannot use '" + text +
-                                   "': it is no address at which the cluster can reach a node"};
+            return std::unexpected{totem::text(
+                "ring{}: cannot use '{}': it is no address at which the cluster can reach a node",
+                network, text)};
         }
     }
     return {};
@@ -170,9 +172,9 @@ Result<Placement> place_node(Host& host, const ClusterConfig& config, const NewN
         taken.emplace(id_of(host, config, other), name_in_list(other));
     }
     if (done && node.id && taken.contains(*node.id)) {
-        done =
-            std::unexpected{"nodeid " + std::to_string(*node.id) + " is already used by node '" +
-                            taken.at(*node.id) + "'. Without -nodeid, the lowest free id is used"};
+        done = std::unexpected{totem::text(
+            "nodeid {} is already used by node '{}'. Without -nodeid, the lowest free id is used",
+            *node.id, taken.at(*node.id))};
     }
     if (!done) {
         return std::unexpected{done.error()};
@@ -225,7 +227,7 @@ void add_entry(ConfigEditor& editor, const ClusterConfig& config, const NewNode&
                                              {"nodeid", std::to_string(id)},
                                              {"quorum_votes", std::to_string(votes)}};
     for (const auto& [network, text] : node.addresses) {
-        keys.push_back({"ring" + std::to_string(network) + "_addr", text});
+        keys.push_back({totem::text("ring{}_addr", network), text});
     }
     editor.add_node(keys);
     if (assumes_knet(config)) {

@@ -11,6 +11,7 @@
 #include "pvecm/membership/node_list.h"
 #include "pvecm/membership/udp_probe.h"
 #include "pvecm/sleep/sleep_change.h"
+#include "totem/core/text.h"
 #include "totem/process/wait_until.h"
 
 namespace pvecm::membership {
@@ -33,7 +34,7 @@ Result<NewNode> node_of_request(const Message& request) {
         valid = valid && request.has(field) == value->has_value();
     }
     for (unsigned network = 0; network <= totem::config::kLinkMax; ++network) {
-        const std::string text = request.text("ring" + std::to_string(network));
+        const std::string text = request.text(totem::text("ring{}", network));
         if (!text.empty()) {
             valid = valid && parse_link(text).address == text;
             node.addresses.emplace(network, text);
@@ -204,7 +205,7 @@ Message to_message(const NewNode& node) {
         message.set("votes", std::to_string(*node.votes));
     }
     for (const auto& [network, text] : node.addresses) {
-        message.set("ring" + std::to_string(network), text);
+        message.set(totem::text("ring{}", network), text);
     }
     return message;
 }
@@ -245,7 +246,7 @@ Reply answer_cluster_info(Context& context, const Message& /*request*/, Channel&
                  {"release", release_of_pvecm()}};
     for (const ListedNode& node : view->listed) {
         if (!is_member(*view, totem::raw(node.id))) {
-            info.set("offline:" + std::to_string(totem::raw(node.id)), "1");
+            info.set(totem::text("offline:{}", totem::raw(node.id)), "1");
         }
     }
     if (!device_votes_for_all(*view)) {

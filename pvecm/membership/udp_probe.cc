@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <system_error>
 
+#include "totem/core/text.h"
 #include "totem/net/file_descriptor.h"
 #include "totem/process/wait_until.h"
 
@@ -100,16 +101,16 @@ totem::Result<std::vector<unsigned>> silent_networks(const totem::config::Resolv
                                                      totem::NodeId peer, const std::string& token) {
     const auto other = std::ranges::find(config.nodes, peer, &totem::config::ResolvedNode::id);
     if (other == config.nodes.end()) {
-        return std::unexpected{"node " + std::to_string(totem::raw(peer)) + " is not listed"};
+        return std::unexpected{totem::text("node {} is not listed", totem::raw(peer))};
     }
     std::vector<ProbedPath> paths;
     for (std::size_t i = 0; i < config.links.size(); ++i) {
         const IpAddress& address = other->addresses[i];
         if (!address.is_unspecified() && !paths.emplace_back(config.links[i]).open(address)) {
-            return std::unexpected{"ring" + std::to_string(paths.back().network()) +
-                                   ": cannot send UDP from " + config.links[i].local.to_string() +
-                                   " to " + address.to_string() + " - " +
-                                   std::generic_category().message(errno)};
+            return std::unexpected{
+                totem::text("ring{}: cannot send UDP from {} to {} - {}", paths.back().network(),
+                            config.links[i].local.to_string(), address.to_string(),
+                            std::generic_category().message(errno))};
         }
     }
     const auto all_confirmed = [&] {

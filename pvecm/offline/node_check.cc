@@ -74,9 +74,9 @@ Result<void> check_cfsd_answers(const Context& context) {
 Result<void> check_own_entry(Context& context, const config::ResolvedConfig& file,
                              std::uint64_t id) {
     if (raw(file.self) != id) {
-        return std::unexpected{"ssh reaches a machine that is node " +
-                               std::to_string(raw(file.self)) + " of the file, not node " +
-                               std::to_string(id) + ". Check /etc/hosts"};
+        return std::unexpected{totem::text(
+            "ssh reaches a machine that is node {} of the file, not node {}. Check /etc/hosts",
+            raw(file.self), id)};
     }
     const auto interfaces = context.host.facts_for({}).interfaces;
     for (const config::ResolvedLink& link : file.links) {

@@ -208,7 +208,7 @@ Result<void> OfflineChange::prepare(const std::string& text, const std::string& 
         return std::unexpected{raised.error()};
     }
     file_.text = *raised;
-    run_ = context_.host.host_name() + ' ' + std::to_string(membership::clock_milliseconds());
+    run_ = totem::text("{} {}", context_.host.host_name(), membership::clock_milliseconds());
     for (Node& node : nodes_) {
         const Message request{{"step", "prepare"},
                               {"run", run_},
@@ -251,8 +251,8 @@ Result<void> OfflineChange::await(const std::string& step, const Message& reques
 }
 
 Result<void> OfflineChange::run() {
-    context_.host.log("corosync.conf version " + std::to_string(file_.version) +
-                      " is applied offline by " + context_.host.operator_name());
+    context_.host.log(totem::text("corosync.conf version {} is applied offline by {}",
+                                  file_.version, context_.host.operator_name()));
     if (const auto done = form_ring(); !done) {
         return std::unexpected{done.error() + '\n' + roll_back()};
     }
@@ -274,7 +274,7 @@ Result<void> OfflineChange::form_ring() {
     if (auto done = on_all("stop"); !done) {
         return done;
     }
-    say("Installing version " + std::to_string(file_.version));
+    say(totem::text("Installing version {}", file_.version));
     if (auto done = on_all("install"); !done) {
         return done;
     }

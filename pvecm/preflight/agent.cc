@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "pvecm/preflight/prober.h"
+#include "totem/core/text.h"
 
 namespace pvecm::preflight {
 
@@ -22,7 +23,7 @@ constexpr std::array<std::size_t, 20> kUsualMtus{9000, 8192, 4000, 2000, 1500, 1
                                                  1380, 1300, 1280, 1200, 1000, 576};
 
 std::optional<Prober::Options> prober_options(const Message& request, std::size_t network) {
-    std::istringstream words(request.text("network." + std::to_string(network)));
+    std::istringstream words(request.text(totem::text("network.{}", network)));
     Prober::Options options;
     options.token = request.number("token").value_or(0) + network;
     options.self = request.number("self").value_or(0);
@@ -71,7 +72,7 @@ void take_step(Probers& probers, const Message& step, std::size_t mtu) {
     const std::string name = step.text("request");
     if (name == "ports") {
         for (std::size_t i = 0; i < probers.size(); ++i) {
-            std::istringstream words(step.text("ports." + std::to_string(i)));
+            std::istringstream words(step.text(totem::text("ports.{}", i)));
             probers[i].set_ports({std::istream_iterator<std::uint16_t>(words), {}});
         }
     } else if (name == "round") {
@@ -95,7 +96,7 @@ Message arrivals_report(Probers& probers, std::size_t machines) {
             std::ostringstream words;
             words << got.unicast << ' ' << got.multicast << ' ' << got.long_early << ' '
                   << got.long_late << ' ' << got.largest << ' ' << got.delay_ns;
-            report.set(std::to_string(i) + '.' + std::to_string(machine), words.str());
+            report.set(totem::text("{}.{}", i, machine), words.str());
         }
     }
     return report;
@@ -118,7 +119,7 @@ Reply answer_probe(Context& /*context*/, const Message& request, Channel& caller
     Probers probers;
     Message reply;
     std::size_t machines = 0;
-    while (request.has("network." + std::to_string(probers.size()))) {
+    while (request.has(totem::text("network.{}", probers.size()))) {
         const std::string number = std::to_string(probers.size());
         auto options = prober_options(request, probers.size());
         if (!options || (machines != 0 && machines != options->addresses.size())) {

@@ -6,6 +6,7 @@
 
 #include "pvecm/remote/message.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace pvecm::preflight {
 
@@ -23,7 +24,7 @@ std::string subnet_name(Subnet subnet) {
     for (unsigned bit = subnet.prefix; bit < 128; ++bit) {
         subnet.address.bytes.at(bit / 8) &= static_cast<std::uint8_t>(~(0x80U >> (bit % 8)));
     }
-    return subnet.address.to_string() + '/' + std::to_string(subnet.prefix);
+    return totem::text("{}/{}", subnet.address.to_string(), subnet.prefix);
 }
 
 // Each machine's address is one of `listed`, or else its first in the subnet.

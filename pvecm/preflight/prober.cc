@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "totem/core/byte_io.h"
+#include "totem/core/text.h"
 #include "totem/net/interface_watch.h"
 
 namespace pvecm::preflight {
@@ -62,9 +63,9 @@ totem::Result<void> Prober::open(Options options) {
     auto sender = net::open_socket(local, 0, {.send_only = true});
     for (const auto* opened : {&unicast, &multicast, &sender}) {
         if (!*opened) {
-            return std::unexpected{"cannot open UDP port " + std::to_string(options_.port) +
-                                   " on " + net::text_with_zone(local) + ": " +
-                                   std::generic_category().message(opened->error().code)};
+            return std::unexpected{totem::text(
+                "cannot open UDP port {} on {}: {}", options_.port, net::text_with_zone(local),
+                std::generic_category().message(opened->error().code))};
         }
     }
     unicast_ = std::move(*unicast);

@@ -9,6 +9,7 @@
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/preflight/agent.h"
 #include "pvecm/remote/node_login.h"
+#include "totem/core/text.h"
 
 namespace pvecm::preflight {
 
@@ -100,11 +101,11 @@ Result<void> Session::open_sockets(Survey& survey, std::uint64_t token) {
     Message request{{"token", std::to_string(token)}, {"mtu", std::to_string(survey.mtu)}};
     for (std::size_t i = 0; i < survey.networks.size(); ++i) {
         const Network& network = survey.networks[i];
-        std::string words = std::to_string(network.port) + ' ' + std::to_string(network.ttl);
+        std::string words = totem::text("{} {}", network.port, network.ttl);
         for (const totem::config::IpAddress& address : network.addresses) {
             words.append(" ").append(address.to_string());
         }
-        request.set("network." + std::to_string(i), words);
+        request.set(totem::text("network.{}", i), words);
     }
     if (auto done = ask_all("preflight-probe", request); !done) {
         return done;
@@ -113,11 +114,11 @@ Result<void> Session::open_sockets(Survey& survey, std::uint64_t token) {
     for (std::size_t i = 0; i < survey.networks.size(); ++i) {
         std::string words;
         for (const Message& reply : replies_) {
-            const std::uint64_t port = reply.number("port." + std::to_string(i)).value_or(0);
+            const std::uint64_t port = reply.number(totem::text("port.{}", i)).value_or(0);
             survey.networks[i].ports.push_back(static_cast<std::uint16_t>(port));
-            words += std::to_string(port) + ' ';
+            words += totem::text("{} ", port);
         }
-        ports.set("ports." + std::to_string(i), words);
+        ports.set(totem::text("ports.{}", i), words);
     }
     return ask_all("ports", ports);
 }
@@ -156,8 +157,7 @@ Result<void> Session::collect(Survey& survey) {
         for (std::size_t pair = 0; pair < count * count; ++pair) {
             const std::size_t from = pair / count;
             const std::size_t to = pair % count;
-            std::istringstream words(
-                replies_[to].text(std::to_string(i) + '.' + std::to_string(from)));
+            std::istringstream words(replies_[to].text(totem::text("{}.{}", i, from)));
             Arrivals& got = arrivals[from][to];
             words >> got.unicast >> got.multicast >> got.long_early >> got.long_late >>
                 got.largest >> got.delay_ns;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "pvecm/preflight/agent.h"
+#include "totem/core/text.h"
 
 namespace pvecm::preflight {
 
@@ -31,7 +32,7 @@ Causes unicast_causes(const Survey& survey, const Network& network, const Path& 
     const std::string& from = survey.machines[path.from];
     const std::string& to = survey.machines[path.to];
     const std::string way = " from " + from + " to " + to;
-    const std::string port = "UDP port " + std::to_string(network.ports[path.to]);
+    const std::string port = totem::text("UDP port {}", network.ports[path.to]);
     const bool silent = network.arrivals[path.from][path.to].unicast == 0;
     if (silent && network.arrivals[path.to][path.from].unicast != 0) {
         return {{"blocked", port + " is blocked" + way +
@@ -43,12 +44,12 @@ Causes unicast_causes(const Survey& survey, const Network& network, const Path& 
     }
     Causes causes;
     if (path.loss_percent > kLossPercentMax) {
-        causes.emplace_back("loss", decimal(path.loss_percent, 1) + " % of the packets" + way +
-                                        " are lost; the limit is 1 %. Look for a faulty cable or "
-                                        "port, for other traffic that fills the network, or for a "
-                                        "firewall that admits fewer than " +
-                                        std::to_string(kProbesPerSecond) +
-                                        " datagrams a second from each node.");
+        causes.emplace_back(
+            "loss",
+            totem::text("{} % of the packets{} are lost; the limit is 1 %. Look for a faulty cable "
+                        "or port, for other traffic that fills the network, or for a firewall that "
+                        "admits fewer than {} datagrams a second from each node.",
+                        decimal(path.loss_percent, 1), way, kProbesPerSecond));
     }
     if (path.from < path.to && path.round_trip_ms.value_or(0) > kRoundTripMsMax) {
         causes.emplace_back("latency", "A round trip between " + from + " and " + to + " takes " +
@@ -57,11 +58,12 @@ Causes unicast_causes(const Survey& survey, const Network& network, const Path& 
                                            "network.");
     }
     if (path.mtu < survey.needed_mtu) {
-        causes.emplace_back("mtu", "The MTU" + way + " is too small: packets of " +
-                                       std::to_string(path.mtu) + " bytes arrive, those of " +
-                                       std::to_string(survey.needed_mtu) +
-                                       " do not. Raise it on the interfaces and switch ports, or "
-                                       "lower netmtu in corosync.conf.");
+        causes.emplace_back(
+            "mtu",
+            totem::text(
+                "The MTU{} is too small: packets of {} bytes arrive, those of {} do not. Raise it "
+                "on the interfaces and switch ports, or lower netmtu in corosync.conf.",
+                way, path.mtu, survey.needed_mtu));
     }
     return causes;
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -24,11 +25,10 @@ constexpr const char* kConnectionClosed = "the connection was closed";
 totem::Result<void> Channel::send(const Message& message) {
     const std::string body = message.encode();
     if (body.size() > kFrameBytesMax) {
-        return std::unexpected{"the message is larger than " + std::to_string(kFrameBytesMax) +
-                               " bytes"};
+        return std::unexpected{totem::text("the message is larger than {} bytes", kFrameBytesMax)};
     }
-    const std::string frame = std::string{kFrameTag} + std::to_string(kRemoteVersion) + ' ' +
-                              std::to_string(body.size()) + '\n' + body;
+    const std::string frame =
+        totem::text("{}{} {}\n{}", kFrameTag, kRemoteVersion, body.size(), body);
     for (std::string_view rest = frame; !rest.empty();) {
         ssize_t sent = ::send(out_.get(), rest.data(), rest.size(), MSG_NOSIGNAL);
         if (sent < 0 && errno == ENOTSOCK) {
@@ -56,10 +56,10 @@ totem::Result<std::optional<Message>> Channel::take_frame() {
     const std::size_t blank = head.find(' ');
     const auto version = totem::parse_number<std::uint64_t>(head.substr(0, blank));
     if (version && *version != kRemoteVersion) {
-        return std::unexpected{"incompatible versions of pvecm: the other machine uses format " +
-                               std::to_string(*version) + " and this one " +
-                               std::to_string(kRemoteVersion) +
-                               ". Install the same release on both"};
+        return std::unexpected{
+            totem::text("incompatible versions of pvecm: the other machine uses format {} and this "
+                        "one {}. Install the same release on both",
+                        *version, kRemoteVersion)};
     }
     const auto length = totem::parse_number<std::uint64_t>(head.substr(blank + 1));
     if (!version || blank == std::string_view::npos || !length || *length > kFrameBytesMax) {
@@ -94,8 +94,7 @@ totem::Result<Message> Channel::receive(std::chrono::milliseconds timeout) {
         const auto wait = std::clamp(left, milliseconds{0}, milliseconds{60'000});
         const int ready = ::poll(&readable, 1, static_cast<int>(wait.count()));
         if (ready <= 0 && left.count() <= 0) {
-            return std::unexpected{"no reply within " + std::to_string(timeout.count() / 1000) +
-                                   " s"};
+            return std::unexpected{totem::text("no reply within {} s", timeout.count() / 1000)};
         }
         if (ready <= 0) {
             continue;

@@ -18,6 +18,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 
 #include "pvecm/remote/message.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -38,7 +39,7 @@ std::string link_target(const char* path) {
 }
 
 std::string shared_path(const FileDescriptor& file) {
-    return "/proc/" + link_target("/proc/self") + "/fd/" + std::to_string(file.get());
+    return totem::text("/proc/{}/fd/{}", link_target("/proc/self"), file.get());
 }
 
 std::string contents(const std::string& path) {

@@ -83,7 +83,7 @@ void add_locked_guests(const Context& context, const std::string& node,
 std::string first_few(const std::set<std::string>& all) {
     constexpr std::size_t kShown = 10;
     return totem::joined(all | std::views::take(kShown)) +
-           (all.size() > kShown ? " and " + std::to_string(all.size() - kShown) + " more" : "");
+           (all.size() > kShown ? totem::text(" and {} more", all.size() - kShown) : "");
 }
 
 std::string ha_advice(const std::string& mode) {

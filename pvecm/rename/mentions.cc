@@ -63,9 +63,9 @@ guests::Lines lines_of_mention(const Mention& mention) {
         counted = match.offset;
         number += passed;
         if (passed != 0 || lines.empty()) {
-            lines.push_back(mention.path + ':' + std::to_string(number) + ": " +
-                            excerpt_at(text, match.offset) +
-                            (match.owner.empty() ? "" : " (in " + match.owner + ')'));
+            lines.push_back(totem::text("{}:{}: {}{}", mention.path, number,
+                                        excerpt_at(text, match.offset),
+                                        match.owner.empty() ? "" : " (in " + match.owner + ')'));
         }
     }
     return lines;

@@ -13,6 +13,7 @@
 #include "pvecm/rename/host_files.h"
 #include "pvecm/rename/mentions.h"
 #include "pvecm/rename/node_files.h"
+#include "totem/core/text.h"
 #include "totemctl/health/mount_probe.h"
 
 namespace pvecm::renaming {
@@ -41,10 +42,10 @@ void add_size_refusals(const Context& context, const Request& request, guests::L
         growth += size - std::min<std::uint64_t>(size, found.text.size());
         largest = std::max(largest, size);
         if (size > kFileBytesMax) {
-            lines.push_back("With the new name, " + found.path + " would have " +
-                            std::to_string(size) + " bytes, and a file may have " +
-                            std::to_string(kFileBytesMax) +
-                            ". Shorten the file, or choose a shorter name.");
+            lines.push_back(
+                totem::text("With the new name, {} would have {} bytes, and a file may have {}. "
+                            "Shorten the file, or choose a shorter name.",
+                            found.path, size, kFileBytesMax));
         }
     }
     const std::string mount = membership::mount_of(context);

@@ -42,7 +42,7 @@ bool changes_hosts(const Context& context, const Request& request) {
 }
 
 std::string name_key(std::uint32_t position) {
-    return "nodelist.node." + std::to_string(position) + ".name";
+    return totem::text("nodelist.node.{}.name", position);
 }
 
 std::string guests_text(const Context& context, const std::string& node) {

@@ -15,6 +15,7 @@
 #include "pvecm/report/redaction.h"
 #include "pvecm/system/run_program.h"
 #include "totem/config/load.h"
+#include "totem/core/text.h"
 #include "totem/process/read_file.h"
 
 namespace pvecm::report {
@@ -94,9 +95,9 @@ std::string output_of(const std::vector<std::string>& command) {
     if (!ended) {
         return ended.error() + '\n';
     }
-    return ended->status ? std::move(ended->output)
-                         : ended->output + "[no result within " +
-                               std::to_string(kCommandTimeout.count()) + " s]\n";
+    return ended->status
+               ? std::move(ended->output)
+               : totem::text("{}[no result within {} s]\n", ended->output, kCommandTimeout.count());
 }
 
 }  // namespace

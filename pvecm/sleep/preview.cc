@@ -2,6 +2,7 @@
 
 #include "pvecm/screen.h"
 #include "pvecm/sleep/proxmox_notes.h"
+#include "totem/core/text.h"
 
 namespace pvecm {
 
@@ -58,9 +59,10 @@ std::string price_text(const Context& context, const SleepState& state,
                    (context.tool == "pvecm" ? "pvecm expected" : "corosync-quorumtool -e") + "'.";
         }
     }
-    return "No keeper is needed: the nodes that stay awake have " +
-           std::to_string(target.votes_of(target.awake())) + " of " +
-           std::to_string(target.node_votes()) + " votes. The cluster survives fewer failures.";
+    return totem::text(
+        "No keeper is needed: the nodes that stay awake have {} of {} votes. The cluster survives "
+        "fewer failures.",
+        target.votes_of(target.awake()), target.node_votes());
 }
 
 }  // namespace

@@ -30,7 +30,7 @@ void edit_sleep_keys(SleepState& state, const change::Layout& next) {
     totem::config::ConfigEditor& editor = state.file.editor();
     for (const auto& [id, node] : next.nodes) {
         const change::Node& before = state.layout.nodes.at(id);
-        const std::string path = "nodelist.node." + std::to_string(state.positions.at(id)) + '.';
+        const std::string path = totem::text("nodelist.node.{}.", state.positions.at(id));
         if (node.votes != before.votes) {
             editor.set(path + "quorum_votes", std::to_string(node.votes));
         }
@@ -79,7 +79,7 @@ Result<SleepState> SleepState::read(Context& context) {
 std::string SleepState::votes_text(const change::Layout& votes) const {
     return totem::joined(votes.nodes, ", ", [this](const auto& each) {
         const auto& [id, node] = each;
-        return names.at(id) + ' ' + std::to_string(node.votes) + (node.asleep ? " (asleep)" : "");
+        return totem::text("{} {}{}", names.at(id), node.votes, node.asleep ? " (asleep)" : "");
     });
 }
 

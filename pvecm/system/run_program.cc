@@ -34,7 +34,7 @@ totem::Result<std::string> run_to_end(const std::vector<std::string>& words,
     }
     text.erase(text.find_last_not_of('\n') + 1);
     return std::unexpected{"command '" + totem::joined(words, " ") + "' failed: " +
-                           (status ? "exit code " + std::to_string(*status) : "got timeout") +
+                           (status ? totem::text("exit code {}", *status) : "got timeout") +
                            (text.empty() ? "" : "\n") + text};
 }
 

@@ -15,6 +15,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "pvecm/system/run_program.h"
+#include "totem/core/text.h"
 #include "totem/host/boot.h"
 #include "totem/net/file_descriptor.h"
 #include "totem/process/child_process.h"
@@ -67,7 +68,7 @@ std::optional<pid_t> pid_of(const DaemonNames& names) {
 // A daemon removes its pid file shortly before it ends.
 bool has_ended(pid_t pid) {
     std::string line;
-    std::getline(std::ifstream{"/proc/" + std::to_string(pid) + "/stat"}, line);
+    std::getline(std::ifstream{totem::text("/proc/{}/stat", pid)}, line);
     const std::size_t name_end = line.rfind(") ");
     return name_end == std::string::npos || line.substr(name_end + 2, 1) == "Z";
 }
@@ -205,8 +206,7 @@ totem::Result<void> SystemDaemons::stop(Daemon daemon) {
     }
     if (*pid <= 0 || ::kill(*pid, SIGTERM) != 0 ||
         !totem::process::wait_until([&] { return has_ended(*pid); }, kDaemonTimeout)) {
-        return std::unexpected{"cannot stop " + names.program + " (process " +
-                               std::to_string(*pid) + ')'};
+        return std::unexpected{totem::text("cannot stop {} (process {})", names.program, *pid)};
     }
     return {};
 }

@@ -6,6 +6,7 @@
 #include <span>
 
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace reconfig::rejoin {
 
@@ -18,7 +19,7 @@ constexpr std::uint64_t kMost = std::numeric_limits<std::uint32_t>::max();
 std::string line(std::string_view word, std::initializer_list<std::uint64_t> numbers = {}) {
     std::string text(word);
     for (const std::uint64_t number : numbers) {
-        text += ' ' + std::to_string(number);
+        text += totem::text(" {}", number);
     }
     return text + '\n';
 }

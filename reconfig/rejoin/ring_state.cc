@@ -3,6 +3,7 @@
 #include <string>
 
 #include "reconfig/rejoin/reconciler.h"
+#include "totem/core/text.h"
 #include "totem/core/votes.h"
 #include "votequorum/core/vote_reset.h"
 
@@ -49,7 +50,7 @@ RingState ring_state_of(const Setup& setup, const RingServices& services) {
     RingState ring;
     const votequorum::Ballot* ballot = services.ballot;
     for (const NodeId node : services.members) {
-        const std::string key = "runtime.members." + std::to_string(raw(node)) + ".config_version";
+        const std::string key = totem::text("runtime.members.{}.config_version", raw(node));
         ring.members.push_back({node, services.map.find_u64(key).value_or(0)});
         if (ballot != nullptr && ballot->voters().contains(node)) {
             ring.members.back().votes = ballot->voters().at(node).votes;

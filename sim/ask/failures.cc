@@ -8,6 +8,7 @@
 
 #include "sim/ask/setup.h"
 #include "sim/ask/words.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -107,7 +108,7 @@ std::vector<Incident> single_failures(const Cluster& cluster) {
         failures.push_back({.kind = Kind::kPowerOff, .name = name, .nodes = site});
     }
     for (std::uint32_t network = 0; network < cluster.networks.size(); ++network) {
-        const std::string name = "network " + std::to_string(cluster.networks[network]);
+        const std::string name = totem::text("network {}", cluster.networks[network]);
         failures.push_back(
             {.kind = Kind::kNetworkDown, .name = name + " fails", .network = network});
         for (std::size_t kind = 0; cluster.networks.size() > 1 && kind < kinds.size(); ++kind) {
@@ -131,8 +132,8 @@ std::vector<std::vector<Incident>> network_and_device_failures(const Cluster& cl
     }
     std::vector<std::vector<Incident>> all;
     for (std::uint32_t network = 0; network < cluster.networks.size(); ++network) {
-        const std::string name = "network " + std::to_string(cluster.networks[network]) +
-                                 " fails, and the device is on it";
+        const std::string name =
+            totem::text("network {} fails, and the device is on it", cluster.networks[network]);
         all.push_back({{.kind = Incident::Kind::kNetworkDown, .name = name, .network = network},
                        {.kind = Incident::Kind::kDeviceDown}});
     }
@@ -150,7 +151,7 @@ std::vector<std::vector<Incident>> isolations(const Cluster& cluster,
         sides.push_back({kind.front()});
     }
     const auto is_new = [&sides](const NodeList& half) {
-        return std::ranges::count(sides, half) == 0;
+        return !std::ranges::contains(sides, half);
     };
     for (const Incident& split : splits) {
         if (votes_of(cluster, split.sides[0]) == votes_of(cluster, split.sides[1])) {

@@ -13,6 +13,7 @@
 #include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -133,8 +134,9 @@ totem::Result<Sweep> plan_sweep(const Setup& setup, LatencyQuestion question) {
     const double cells = combinations(sweep.question);
     if (2 * cells > kRunsMax) {
         return std::unexpected{
-            "a sweep has at most " + std::to_string(kRunsMax / 2) +
-            " combinations of size, latency, loss, jitter and token; shorten a list"};
+            totem::text("a sweep has at most {} combinations of size, latency, loss, jitter and "
+                        "token; shorten a list",
+                        kRunsMax / 2)};
     }
     for (std::size_t number = 0; number < static_cast<std::size_t>(cells); ++number) {
         const Setup one = numbered_setup(setup, sweep.question, number);
@@ -370,7 +372,7 @@ std::vector<std::string> sweep_notes(const Sweep& sweep) {
     for (const Experiment& run : sweep.runs) {
         std::ranges::copy_if(
             run.cluster.notes, std::back_inserter(notes),
-            [&](const std::string& note) { return std::ranges::count(notes, note) == 0; });
+            [&](const std::string& note) { return !std::ranges::contains(notes, note); });
     }
     return notes;
 }

@@ -9,6 +9,7 @@
 #include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -189,8 +190,9 @@ void judge_partition(const Partition& partition, report::Answer& answer) {
 }
 
 std::string votes_text(const Side& side) {
-    return std::to_string(side.votes) +
-           (side.device_votes != 0 ? " + " + std::to_string(side.device_votes) + " (device)" : "");
+    return totem::text(
+        "{}{}", side.votes,
+        side.device_votes != 0 ? totem::text(" + {} (device)", side.device_votes) : "");
 }
 
 report::Section sides_section(const Cluster& cluster, const Partition& partition) {
@@ -286,8 +288,8 @@ void judge_seeds(const std::vector<Partition>& runs, report::Answer& answer) {
     const auto troubled =
         std::ranges::find_if(runs, [](const Partition& run) { return run.trouble.has_value(); });
     if (troubled != runs.end()) {
-        overrule(answer, troubled->trouble.value_or("") + " The seed was " +
-                             std::to_string(troubled->seed) + '.');
+        overrule(answer, totem::text("{} The seed was {}.", troubled->trouble.value_or(""),
+                                     troubled->seed));
     }
 }
 

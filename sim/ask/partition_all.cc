@@ -9,6 +9,7 @@
 #include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -31,7 +32,7 @@ Case case_of(const Incident& incident, const Observation& seen) {
     Case found{.name = incident.name};
     for (const auto& states : seen.nodes) {
         const NodeState& last = states.back();
-        if (last.up && last.quorate && std::ranges::count(found.quorate, last.members) == 0) {
+        if (last.up && last.quorate && !std::ranges::contains(found.quorate, last.members)) {
             found.quorate.push_back(last.members);
         }
     }
@@ -103,7 +104,7 @@ void judge_cases(const std::vector<Case>& cases, report::Answer& answer) {
     const std::size_t read_only = count_ending(cases, Ending::kReadOnly);
     const std::size_t fine = count_ending(cases, Ending::kWritable);
     const auto in_cases = [&](std::size_t count) {
-        return "In " + std::to_string(count) + " of " + counted(cases.size(), "case") + ", ";
+        return totem::text("In {} of {}, ", count, counted(cases.size(), "case"));
     };
     if (two > 0) {
         answer.verdict.push_back(in_cases(two) +
@@ -192,8 +193,9 @@ ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
     const auto splits = all_splits(cluster, kRunsMax);
     if (!splits) {
         return std::unexpected{
-            "these nodes differ so much in sites and votes that --all needs over " +
-            std::to_string(kRunsMax) + " runs; ask with --split"};
+            totem::text("these nodes differ so much in sites and votes that --all needs over {} "
+                        "runs; ask with --split",
+                        kRunsMax)};
     }
     std::vector<std::vector<Incident>> timelines;
     const auto alone = [](const Incident& incident) { return std::vector{incident}; };

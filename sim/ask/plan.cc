@@ -11,6 +11,7 @@
 #include "sim/ask/watchdog.h"
 #include "sim/ask/words.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -125,12 +126,13 @@ report::Section recommendation_section(const Plan& plan) {
     const std::string lossy =
         "a hop loses up to " +
         percent_text(static_cast<std::uint32_t>(std::lround(loss * kAllLost)));
-    report::Section section{
-        .heading = "Recommended, in the section totem of corosync.conf",
-        .code = "token: " + std::to_string(timers.token) +
-                "\ntoken_coefficient: " + std::to_string(timers.token_coefficient) +
-                "\ntoken_retransmits_before_loss_const: " + retransmits +
-                "\nfast_exclusion: " + (timers.fast_exclusion ? "yes\n" : "no\n")};
+    report::Section section{.heading = "Recommended, in the section totem of corosync.conf",
+                            .code = totem::text("token: {}\n"
+                                                "token_coefficient: {}\n"
+                                                "token_retransmits_before_loss_const: {}\n"
+                                                "fast_exclusion: {}",
+                                                timers.token, timers.token_coefficient, retransmits,
+                                                timers.fast_exclusion ? "yes\n" : "no\n")};
     section.paragraphs = {
         "Why this token: a host may stall for " + duration_text(plan.question.pause) +
             " (--pause), which must neither exclude it nor let the token time out.",

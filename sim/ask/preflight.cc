@@ -15,6 +15,7 @@
 #include "sim/ask/setup.h"
 #include "sim/ask/words.h"
 #include "totem/config/encoding.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -78,8 +79,7 @@ class FieldReader {
     double number(const Value& object, const std::string& key, double most) {
         const bool right = object.contains(key) && object[key].is_number() && object[key] >= 0 &&
                            object[key] <= most;
-        const std::string range =
-            " must be a number from 0 to " + std::to_string(std::lround(most));
+        const std::string range = totem::text(" must be a number from 0 to {}", std::lround(most));
         return check(right, key + range) ? object[key].get<double>() : 0;
     }
     bool check(bool right, const std::string& complaint) {
@@ -119,7 +119,7 @@ MeasuredNetwork read_network(FieldReader& reader, const nlohmann::json& json,
     reader.place = place;
     MeasuredNetwork network{reader.text(json, "subnet"), {}};
     for (const auto& path : reader.list(json, "paths")) {
-        reader.place = place + "paths[" + std::to_string(network.paths.size()) + "].";
+        reader.place = totem::text("{}paths[{}].", place, network.paths.size());
         network.paths.push_back(read_path(reader, path, machines));
         if (reader.error) {
             break;
@@ -145,9 +145,9 @@ totem::Result<Measurement> parse_measurement(const std::string& text) {
         }
     }
     reader.check(measurement.machines.size() <= kExperimentNodesMax,
-                 "machines must have at most " + std::to_string(kExperimentNodesMax) + " names");
+                 totem::text("machines must have at most {} names", kExperimentNodesMax));
     for (const auto& each : reader.list(json, "networks")) {
-        const std::string place = "networks[" + std::to_string(measurement.networks.size()) + "].";
+        const std::string place = totem::text("networks[{}].", measurement.networks.size());
         measurement.networks.push_back(read_network(reader, each, place, measurement.machines));
     }
     if (reader.error) {
@@ -247,7 +247,7 @@ std::optional<std::string> apply_measurement(const Measurement& measurement,
         const MeasuredNetwork& source =
             measurement.networks[std::min<std::size_t>(network, measurement.networks.size() - 1)];
         add_measured_rules(source, network, nodes, experiment);
-        used.push_back(source.subnet + " for network " + std::to_string(cluster.networks[network]));
+        used.push_back(totem::text("{} for network {}", source.subnet, cluster.networks[network]));
     }
     cluster.notes.push_back("The links are as measured on " + listed(used) + ".");
     return unreachable_pair(experiment);

@@ -85,7 +85,7 @@ std::string long_timers_sentence(const Cluster& cluster, const Reason& reason) {
 std::string moment_text(Duration at) {
     constexpr std::chrono::milliseconds kStep{100};
     const auto tenths = (at + kStep / 2) / kStep;
-    return std::to_string(tenths / 10) + '.' + std::to_string(tenths % 10) + " s";
+    return totem::text("{}.{} s", tenths / 10, tenths % 10);
 }
 
 std::string fault_text(const ReasonFault& fault, Duration reset, const TimeZero& zero) {

@@ -10,6 +10,7 @@
 #include "sim/ask/words.h"
 #include "sim/experiment/scenario_file.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -101,15 +102,15 @@ report::Section events_section(const Cluster& cluster, const Observation& seen) 
     for (const auto& [at, text] : events) {
         if (section.table.rows.size() < kEventsShown) {
             const auto hundredths = at / std::chrono::milliseconds{10};
-            section.table.rows.push_back({std::to_string(hundredths / 100) + '.' +
-                                              std::to_string(100 + hundredths % 100).substr(1) +
-                                              " s",
-                                          text});
+            section.table.rows.push_back(
+                {totem::text("{}.{} s", hundredths / 100,
+                             std::to_string(100 + hundredths % 100).substr(1)),
+                 text});
         }
     }
     if (events.size() > kEventsShown) {
-        section.paragraphs = {"And " + std::to_string(events.size() - kEventsShown) +
-                              " more; --log prints all."};
+        section.paragraphs = {
+            totem::text("And {} more; --log prints all.", events.size() - kEventsShown)};
     } else if (events.empty()) {
         section.paragraphs = {"The ring of all nodes held throughout."};
     }
@@ -202,8 +203,8 @@ void judge_run(const Experiment& experiment, const Observation& seen, report::An
         answer.verdict = {capitalised(all_clear(experiment))};
     } else {
         answer.grade = report::Grade::kBad;
-        answer.verdict = {"Failed: " + std::to_string(missed.size()) + " of " +
-                          counted(all, "expectation") + " not met."};
+        answer.verdict = {
+            totem::text("Failed: {} of {} not met.", missed.size(), counted(all, "expectation"))};
     }
     if (seen.violation) {
         overrule(answer, trouble_with(seen));
@@ -301,13 +302,13 @@ class Runs {
             answer_.verdict.back() = "In all " + counted(runs, "run") + ", " + all_clear(*first_);
         } else if (runs > 1) {
             answer_.verdict.insert(answer_.verdict.begin(),
-                                   std::to_string(failed_) + " of " + counted(runs, "run") +
-                                       " failed, first seed " + std::to_string(told_) + '.');
+                                   totem::text("{} of {} failed, first seed {}.", failed_,
+                                               counted(runs, "run"), told_));
         }
         told_watchdog_.add_to(answer_);
         add_assumption(*first_, answer_);
         if (runs > 1) {
-            answer_.setup.push_back("The details are those of seed " + std::to_string(told_) + '.');
+            answer_.setup.push_back(totem::text("The details are those of seed {}.", told_));
             answer_.sections.push_back({.heading = "All " + counted(runs, "run"), .table = seeds_});
             WatchdogReport::compare_seeds(watchdogs_, answer_);
         } else if (by_chance_) {
@@ -340,7 +341,7 @@ ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
         return std::unexpected{first.error()};
     }
     if (question.seeds > kRunsMax) {
-        return std::unexpected{"--seeds: at most " + std::to_string(kRunsMax) + " for such a file"};
+        return std::unexpected{totem::text("--seeds: at most {} for such a file", kRunsMax)};
     }
     first->seed = question.seed.value_or(first->seed);
     first->title = first->title.empty() ? question.path : first->title;

@@ -69,14 +69,14 @@ totem::Result<std::vector<NodeList>> parse_groups(const Cluster& cluster,
 
 std::string site_letter(std::size_t site) {
     return site < kLetteredSitesMax ? std::string{static_cast<char>('A' + site)}
-                                    : "S" + std::to_string(site + 1);
+                                    : totem::text("S{}", site + 1);
 }
 
 // In the order of the ids; earlier sites get the nodes that are left over.
 std::optional<std::string> spread_over_sites(Cluster& cluster, std::size_t sites) {
     if (sites < 2 || sites > cluster.nodes.size()) {
-        return "the number of sites must be from 2 to that of the nodes, " +
-               std::to_string(cluster.nodes.size());
+        return totem::text("the number of sites must be from 2 to that of the nodes, {}",
+                           cluster.nodes.size());
     }
     for (std::size_t node = 0; node < cluster.nodes.size(); ++node) {
         cluster.nodes[node].site = site_letter(node * sites / cluster.nodes.size());
@@ -96,7 +96,7 @@ std::optional<std::string> assign_sites(Cluster& cluster, const std::string& tex
         if (halves.size() > 2 || name.empty() || name.contains(',')) {
             return "write it like east=1,2,3/west=4,5";
         }
-        if (std::ranges::count(names, name) > 0 || find_nodes(cluster, name)) {
+        if (std::ranges::contains(names, name) || find_nodes(cluster, name)) {
             return "the name " + name + " is taken; give the site another, as in east=1,2,3";
         }
         names.push_back(name);
@@ -296,7 +296,7 @@ std::vector<NodeList> sites_of(const Cluster& cluster) {
 
 NodeList all_but(const Cluster& cluster, const NodeList& some) {
     NodeList rest = cluster.everybody();
-    std::erase_if(rest, [&](std::uint32_t node) { return std::ranges::count(some, node) > 0; });
+    std::erase_if(rest, [&](std::uint32_t node) { return std::ranges::contains(some, node); });
     return rest;
 }
 

@@ -12,6 +12,7 @@
 #include "sim/ask/words.h"
 #include "sim/experiment/story.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim::ask {
 
@@ -128,14 +129,14 @@ void StoryResults::add_claims(report::Answer& answer) {
         story["other_seeds"] = {
             {"verdict", claim.text}, {"runs", kOtherSeeds}, {"recurs", claim.recurs}};
         section.table.rows.push_back(
-            {story["seed"].dump(), claim.text,
-             std::to_string(claim.recurs) + " of " + std::to_string(kOtherSeeds)});
+            {story["seed"].dump(), claim.text, totem::text("{} of {}", claim.recurs, kOtherSeeds)});
         unsure += claim.recurs < kOtherSeeds ? 1U : 0U;
     }
     answer.sections.push_back(std::move(section));
     answer.verdict.push_back(
-        "Stories that fail, or reset a node on only one stack: " + std::to_string(claims_.size()) +
-        ". The verdict differs between seeds in " + std::to_string(unsure) + " of them.");
+        totem::text("Stories that fail, or reset a node on only one stack: {}. The verdict differs "
+                    "between seeds in {} of them.",
+                    claims_.size(), unsure));
 }
 
 std::optional<std::string> StoryResults::save(const std::filesystem::path& directory) {
@@ -143,7 +144,7 @@ std::optional<std::string> StoryResults::save(const std::filesystem::path& direc
         return story_standing(story, run_experiment(story)) == Standing::kFailed;
     };
     for (const Experiment& story : failed_) {
-        const std::string path = directory / ("story-" + std::to_string(story.seed) + ".toml");
+        const std::string path = directory / (totem::text("story-{}.toml", story.seed));
         const std::string text = story_text(shrink_story(story, fails));
         std::ofstream file(path);
         if (!(file << text << std::flush)) {
@@ -157,8 +158,8 @@ std::optional<std::string> StoryResults::save(const std::filesystem::path& direc
 Reply StoryResults::reply(std::uint64_t first_seed) {
     report::Answer answer;
     answer.title = "Generated stories beside corosync and pmxcfs";
-    answer.setup = {"The stories are those of seeds " + std::to_string(first_seed) + " to " +
-                        std::to_string(first_seed + stories_.size() - 1) + '.',
+    answer.setup = {totem::text("The stories are those of seeds {} to {}.", first_seed,
+                                first_seed + stories_.size() - 1),
                     kPeerIsModel};
     Json json{{"command", "twins"}, {"seed", first_seed}};
     std::vector<std::string> parts;
@@ -166,7 +167,7 @@ Reply StoryResults::reply(std::uint64_t first_seed) {
          {Standing::kBetter, Standing::kSame, Standing::kWorse, Standing::kFailed}) {
         json[to_string(each)] = count(each);
         answer.figures.push_back({std::to_string(count(each)), to_string(each)});
-        parts.push_back(std::to_string(count(each)) + ' ' + to_string(each));
+        parts.push_back(totem::text("{} {}", count(each), to_string(each)));
     }
     answer.verdict = {"Results: " + listed(parts) + '.'};
     add_claims(answer);

@@ -127,9 +127,9 @@ void WatchdogReport::compare_seeds(const std::vector<WatchdogReport>& runs,
         answer.grade = std::max(answer.grade, report::Grade::kWarning);
     }
     if (peer_resets != 0 && peer_resets != compared) {
-        answer.verdict.push_back(
-            "The verdict differs between seeds. On the model, HA resets some node with " +
-            std::to_string(peer_resets) + " of " + counted(compared, "seed") + '.');
+        answer.verdict.push_back(totem::text(
+            "The verdict differs between seeds. On the model, HA resets some node with {} of {}.",
+            peer_resets, counted(compared, "seed")));
     }
 }
 

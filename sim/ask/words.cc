@@ -114,7 +114,7 @@ std::string listed(const std::vector<std::string>& items) {
 }
 
 std::string counted(std::uint64_t count, const std::string& noun) {
-    return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+    return totem::text("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 std::string ids_of(const Cluster& cluster, const NodeList& nodes) {
@@ -126,8 +126,8 @@ std::string ids_of(const Cluster& cluster, const NodeList& nodes) {
             ++last;
         }
         last = last - first < 3 ? first : last;
-        text += (text.empty() ? "" : ",") + std::to_string(id(first));
-        text += last > first ? '-' + std::to_string(id(last)) : "";
+        text += totem::text("{}{}", text.empty() ? "" : ",", id(first));
+        text += last > first ? totem::text("-{}", id(last)) : "";
         first = last + 1;
     }
     return text;
@@ -142,7 +142,7 @@ std::string names_of(const Cluster& cluster, const NodeList& nodes) {
 
 std::string side_name(const Cluster& cluster, const NodeList& nodes) {
     const ClusterNode& first = cluster.nodes[nodes.front()];
-    if (std::ranges::count(sites_of(cluster), nodes) > 0) {
+    if (std::ranges::contains(sites_of(cluster), nodes)) {
         return "site " + first.site;
     }
     return (nodes.size() == 1 ? "node " : "side ") + ids_of(cluster, nodes);

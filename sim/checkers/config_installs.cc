@@ -6,6 +6,7 @@
 
 #include "sim/checkers/overruled_edit.h"
 #include "sim/trace/config_record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -65,8 +66,8 @@ void ConfigInstalls::check_installed(const ConfigStep& event) {
     replaced_by_cfsd_.emplace(event.before.edit, event.file.edit);
     if (event.file.version < event.before.version) {
         violate(event.where, "K8",
-                "cfsd has replaced version " + std::to_string(event.before.version) + " by " +
-                    std::to_string(event.file.version));
+                totem::text("cfsd has replaced version {} by {}", event.before.version,
+                            event.file.version));
     }
     // Two writes in place can leave a text that nobody has written.
     const auto [first, last] = tickets_.equal_range(event.text);

@@ -7,6 +7,7 @@
 
 #include "sim/model/quorum_rules.h"
 #include "sim/trace/config_record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -159,7 +160,7 @@ void ConfigReloads::check_old_votes(const QuorumView& view, const Ring& ring) {
     };
     if (applies("K7") && std::ranges::any_of(ring.files, takes_only_its_vote)) {
         violate(view.where, "K7",
-                "counts its old votes against the new sum of " + std::to_string(view.expected));
+                totem::text("counts its old votes against the new sum of {}", view.expected));
     }
 }
 
@@ -185,9 +186,10 @@ void ConfigReloads::check_one_file(const QuorumView& view, const Ring& ring) {
         view.expected < nodes_[view.where.node].file.total() && overridden_.any_of(view.members);
     if (applies("K7", lowered || commanded ? "an override" : nullptr) &&
         std::ranges::none_of(files_, gives_quorum)) {
-        violate(view.where, "K7",
-                "quorate with " + members_text(view.members) + ", expecting " +
-                    std::to_string(view.expected) + " votes, although no file gives them quorum");
+        violate(
+            view.where, "K7",
+            totem::text("quorate with {}, expecting {} votes, although no file gives them quorum",
+                        members_text(view.members), view.expected));
     }
 }
 

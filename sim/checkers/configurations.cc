@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 Configurations::Configurations(Findings& findings, std::uint32_t nodes)
@@ -56,7 +58,7 @@ void Configurations::check_identity(const Configured& event, const Process& proc
     std::uint64_t& highest = highest_[event.where.node];
     if (event.ring.seq <= highest) {
         violate(event.where, "E2.7",
-                "ring " + text(event.ring) + " installed after number " + std::to_string(highest));
+                totem::text("ring {} installed after number {}", text(event.ring), highest));
     }
     highest = std::max(highest, event.ring.seq);
     std::uint32_t representative = 0;
@@ -83,10 +85,9 @@ void Configurations::check_arrivals(const Configured& event, const Ring& ring,
         const bool same = mine.configured && theirs.configured && mine.from == theirs.from;
         if (named != same || (named && mine.together != theirs.together)) {
             violate(event.where, "E2.3",
-                    "came to ring " + text(event.ring) + " from " + text(mine.from) + " with " +
-                        members_text(mine.together) + ", but node " + std::to_string(node + 1) +
-                        " came from " + text(theirs.from) + " with " +
-                        members_text(theirs.together));
+                    totem::text("came to ring {} from {} with {}, but node {} came from {} with {}",
+                                text(event.ring), text(mine.from), members_text(mine.together),
+                                node + 1, text(theirs.from), members_text(theirs.together)));
         }
     }
 }

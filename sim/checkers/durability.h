@@ -8,6 +8,7 @@
 
 #include "sim/trace/checker.h"
 #include "totem/core/codec.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -53,8 +54,8 @@ class Durability : public Checker {
         const bool waited = ring.seq <= file.asked && where.at - file.busy_since >= kWaited;
         if (ring.seq > file.durable && !waited) {
             violate(where, "M2",
-                    std::string(what) + " ring " + text(ring) + " while only " +
-                        std::to_string(file.durable) + " is on stable storage");
+                    totem::text("{} ring {} while only {} is on stable storage", what, text(ring),
+                                file.durable));
         }
     }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 std::uint32_t ExpectedVotes::by_file(const ClusterConfig& file) const {
@@ -84,11 +86,10 @@ void ExpectedVotes::on(const QuorumView& event) {
     if (event.expected < std::max(present, least(ring, event.where))) {
         const char* const option = options_.quorum.downscale_to != 0 ? "Q13" : "Q9";
         violate(event.where, ring.window_may_end ? "Q11" : option,
-                "expects " + std::to_string(event.expected) + " votes of " +
-                    std::to_string(votes_.of(node).total()) + " in a ring of " +
-                    members_text(event.members) +
-                    (event.expected < present ? ", which has more"
-                                              : ", where nothing has lowered them so far"));
+                totem::text("expects {} votes of {} in a ring of {}{}", event.expected,
+                            votes_.of(node).total(), members_text(event.members),
+                            event.expected < present ? ", which has more"
+                                                     : ", where nothing has lowered them so far"));
     }
     ring.least = std::min(ring.least, event.expected);
 }

@@ -5,6 +5,8 @@
 #include <chrono>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 namespace {
@@ -139,9 +141,11 @@ void Failover::on(const StateChanged& event) {
         return;
     }
     if (is_steady(event.where.at)) {
-        violate(event.where, state_.some_network_works() ? "N1" : "N8",
-                "left the ring although each pair of nodes had a working path (gather reason " +
-                    std::to_string(static_cast<int>(event.reason)) + ")");
+        violate(
+            event.where, state_.some_network_works() ? "N1" : "N8",
+            totem::text(
+                "left the ring although each pair of nodes had a working path (gather reason {})",
+                static_cast<int>(event.reason)));
     }
     in_whole_ring_ &= ~mask_of(event.where.node);
 }
@@ -213,8 +217,8 @@ void Failover::on(const TokenTaken& event) {
     measure_rotation(event, took);
     if (took > limit && had_clean_path) {
         miss(event.where, "N3",
-             "the token took " + text(took) + " from node " + std::to_string(sent.node + 1) +
-                 "; the limit is " + text(limit));
+             totem::text("the token took {} from node {}; the limit is {}", text(took),
+                         sent.node + 1, text(limit)));
     }
 }
 

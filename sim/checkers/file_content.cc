@@ -6,14 +6,15 @@
 #include <vector>
 
 #include "sim/checkers/unsaved_changes.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
 namespace {
 
 std::string text(const cfs::Outcome& outcome) {
-    return "error " + std::to_string(static_cast<int>(outcome.error)) + " inode " +
-           std::to_string(raw(outcome.inode)) + " version " + std::to_string(outcome.version);
+    return totem::text("error {} inode {} version {}", static_cast<int>(outcome.error),
+                       raw(outcome.inode), outcome.version);
 }
 
 constexpr std::uint8_t kUnlink = 6;  // as a record's kind
@@ -135,10 +136,10 @@ void FileContent::on(const FileApplied& event) {
     const auto files = std::make_shared<FileModel>(*earlier);
     const cfs::Outcome outcome = perform(state_at(ref), *files);
     if (!(outcome == record.outcome)) {
-        violate(event.where, property_of(record, outcome.error),
-                "operation " + std::to_string(record.kind) + " on " + record.subject + " at " +
-                    text(record.position) + " came to " + text(record.outcome) + ", not " +
-                    text(outcome));
+        violate(
+            event.where, property_of(record, outcome.error),
+            totem::text("operation {} on {} at {} came to {}, not {}", record.kind, record.subject,
+                        text(record.position), text(record.outcome), text(outcome)));
     }
     if (files->identity_at(record.subject) == record.time) {
         check_new_inode(event);
@@ -153,8 +154,8 @@ void FileContent::check_new_inode(const FileApplied& event) {
     if (record.outcome.error == cfs::Errno::kOk &&
         creators_.try_emplace(record.outcome.inode, record.time).first->second != record.time) {
         violate(event.where, "S20",
-                record.subject + " at " + text(record.position) + " gets inode " +
-                    std::to_string(raw(record.outcome.inode)) + ", which another file had");
+                totem::text("{} at {} gets inode {}, which another file had", record.subject,
+                            text(record.position), raw(record.outcome.inode)));
     }
 }
 
@@ -163,8 +164,8 @@ void FileContent::on(const FileAnswered& event) {
     if (event.refusal == cfs::Refusal::kNone && turn &&
         !(state_at(*turn).outcome == event.outcome)) {
         violate(event.where, "S4",
-                "wish " + std::to_string(event.ticket) + " was answered " + text(event.outcome) +
-                    ", not " + text(state_at(*turn).outcome));
+                totem::text("wish {} was answered {}, not {}", event.ticket, text(event.outcome),
+                            text(state_at(*turn).outcome)));
     }
 }
 
@@ -212,9 +213,9 @@ void FileContent::on(const FileRead& event) {
     }
     const std::string difference = files_at(*ref)->difference(*event.tree);
     if (!difference.empty()) {
-        violate(event.where, "S4",
-                "caller " + std::to_string(event.caller) + " sees at " + text(event.place) + ": " +
-                    difference);
+        violate(
+            event.where, "S4",
+            totem::text("caller {} sees at {}: {}", event.caller, text(event.place), difference));
     }
     state_at(*ref).compared = event.tree->summary().digest;
 }

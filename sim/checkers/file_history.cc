@@ -7,6 +7,7 @@
 #include "cfs/core/replica/promise_record.h"
 #include "sim/checkers/lost_majority.h"
 #include "sim/trace/store_record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -33,7 +34,7 @@ void FileHistory::check_loss(const Where& where, Ref state, bool stale) {
 // A retry may happen once in each history.
 void FileHistory::check_effects(const Where& where, std::uint64_t ticket) {
     const FileLedger::Wish* const wish = ledger_->wish(ticket);
-    oracle::Write write{"request " + std::to_string(ticket), oracle::Reply::kUncertain};
+    oracle::Write write{totem::text("request {}", ticket), oracle::Reply::kUncertain};
     if (wish == nullptr) {
         violate(where, "S6", "nobody has made " + write.name);
         return;
@@ -56,7 +57,7 @@ void FileHistory::on(const FileAnswered& event) {
     if (event.refusal != cfs::Refusal::kNone) {
         return;
     }
-    const std::string request = "request " + std::to_string(event.ticket);
+    const std::string request = totem::text("request {}", event.ticket);
     const auto ref = ledger_->turn(event.ticket, event.where.node);
     if (!ref) {
         violate(event.where, "S4", request + " is acknowledged, and not applied here");
@@ -121,7 +122,7 @@ void FileHistory::on(const StoreStep& event) {
     } else if (event.kind == StoreStep::Kind::kAdded && event.batch->promise) {
         if (const auto epoch = last_opened_epoch(*event.batch->promise); !opened_.contains(epoch)) {
             violate(event.where, "S8",
-                    "stores epoch " + std::to_string(epoch) + " as opened, which it has not");
+                    totem::text("stores epoch {} as opened, which it has not", epoch));
         }
     }
 }

@@ -7,6 +7,7 @@
 
 #include "sim/checkers/lost_majority.h"
 #include "sim/trace/store_record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -70,8 +71,8 @@ void FileLiveness::check_waits(const Where& where) {
         const Duration waited = where.at - request.from;
         if (waited > answer_max(ring_timeout_)) {
             violate(where, "S5",
-                    "wish " + std::to_string(ticket) + " without an answer for " +
-                        std::to_string(waited / std::chrono::seconds{1}) + " s");
+                    totem::text("wish {} without an answer for {} s", ticket,
+                                waited / std::chrono::seconds{1}));
         }
     }
 }
@@ -141,7 +142,7 @@ void FileLiveness::check_writable(const FilesDue& event) {
     if (status.obstacle != cfs::Obstacle::kNone) {
         std::string waited;
         for (const NodeId id : status.waiting_for) {
-            waited += " " + std::to_string(totem::raw(id));
+            waited += totem::text(" {}", totem::raw(id));
         }
         violate(
             event.where, waited.empty() ? "L8" : "L9",
@@ -149,8 +150,8 @@ void FileLiveness::check_writable(const FilesDue& event) {
                 ", waiting for" + (waited.empty() ? " nobody" : waited));
     } else if (status.synced.size() != count_of(event.members)) {
         violate(event.where, "L9",
-                std::to_string(status.synced.size()) + " synced of " + members_text(event.members) +
-                    " long after the heal");
+                totem::text("{} synced of {} long after the heal", status.synced.size(),
+                            members_text(event.members)));
     } else if (!event.probed) {
         violate(event.where, "L9", "a probe was not acknowledged");
     }

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <variant>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 namespace {
@@ -450,8 +452,7 @@ std::string FileModel::difference(const cfs::TreeView& tree) {
         file.compared = entry->digest;
     }
     if (tree.summary().inodes != files_.size()) {
-        return std::to_string(tree.summary().inodes) + " inodes, not " +
-               std::to_string(files_.size());
+        return totem::text("{} inodes, not {}", tree.summary().inodes, files_.size());
     }
     return tree.limits() == limits_ ? "" : "other limits";
 }

@@ -8,6 +8,7 @@
 
 #include "sim/trace/checker.h"
 #include "sim/trace/file_ledger.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -56,8 +57,8 @@ class FileOrder : public Checker {
                             ledger_->may_go_on_without(event.where.node, *place, shown.place));
         if (!place || !(other || ledger_->follows(*place, shown.place))) {
             violate(event.where, "S4",
-                    "caller " + std::to_string(event.caller) + " sees " + text(event.place) +
-                        " after " + text(ledger_->step(shown.place).place));
+                    totem::text("caller {} sees {} after {}", event.caller, text(event.place),
+                                text(ledger_->step(shown.place).place)));
         }
         shown.reloaded = shown.reloaded && !shown.back;
         shown.place = place.value_or(shown.place);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/checkers/lost_majority.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -227,7 +228,7 @@ void FileReplies::check_refusal(const FileAnswered& event, const Request& reques
     if (event.refusal == Refusal::kBusy &&
         replica.requests.size() + kOwnOperationsMax < kPendingMax) {
         violate(event.where, "S26",
-                "EBUSY with " + std::to_string(replica.requests.size()) + " writes pending");
+                totem::text("EBUSY with {} writes pending", replica.requests.size()));
     } else if (event.refusal == Refusal::kDiskFull && !full) {
         violate(event.where, "S26", "ENOSPC" + after);
     } else if (event.refusal == Refusal::kNotWritable && (early || full)) {
@@ -249,10 +250,10 @@ void FileReplies::check_shown(const FileAnswered& event) {
         }
         const auto shown = ledger_->find(other.shown);
         if (shown && *shown != *write && ledger_->follows(*write, *shown)) {
-            violate(event.where, "S25",
-                    text(ledger_->step(*write).place) + " is acknowledged, while node " +
-                        std::to_string(node + 1) + " shows " + text(other.shown) +
-                        " and is not named as slow");
+            violate(
+                event.where, "S25",
+                totem::text("{} is acknowledged, while node {} shows {} and is not named as slow",
+                            text(ledger_->step(*write).place), node + 1, text(other.shown)));
         }
     }
 }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "sim/trace/checker.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -16,8 +17,8 @@ class Gauges : public Checker {
     void on(const Gauge& event) override {
         if (event.now > event.most) {
             violate(event.where, "R13",
-                    std::string(event.what) + ": " + std::to_string(event.now) + ", and " +
-                        std::to_string(event.most) + " at most are allowed");
+                    totem::text("{}: {}, and {} at most are allowed", event.what, event.now,
+                                event.most));
         }
     }
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "sim/model/random.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -25,7 +26,7 @@ std::uint64_t hash_view(const std::vector<GroupMember>& view) {
 }
 
 std::string text(const GroupMember& member) {
-    return std::to_string(totem::raw(member.node)) + ":" + std::to_string(member.pid);
+    return totem::text("{}:{}", totem::raw(member.node), member.pid);
 }
 
 }  // namespace
@@ -125,8 +126,8 @@ void Groups::compare_view(const GroupWhere& at, const Client& client, std::uint6
     const std::uint64_t key = combine(combine(ring, place), at.client % 2);
     if (views_.put(key, client.view_hash) != client.view_hash) {
         violate(at, "E8.4",
-                "is among " + std::to_string(client.view.size()) +
-                    " members; another member of its group sees others there");
+                totem::text("is among {} members; another member of its group sees others there",
+                            client.view.size()));
     }
 }
 
@@ -135,8 +136,8 @@ void Groups::compare_view(const GroupWhere& at, const Client& client, std::uint6
 void Groups::check_number(const GroupHeard& event, const Said& said, std::uint64_t& last) {
     const auto found = [&](const char* property, const char* how) {
         violate(event.at, property,
-                "heard " + text(event.sender) + " number " + std::to_string(event.number) +
-                    " after number " + std::to_string(last) + how);
+                totem::text("heard {} number {} after number {}{}", text(event.sender),
+                            event.number, last, how));
     };
     std::uint64_t next = last + 1;
     while (said.refused.contains(next)) {
@@ -155,7 +156,7 @@ void Groups::check_number(const GroupHeard& event, const Said& said, std::uint64
 void Groups::on(const GroupHeard& event) {
     Client& client = clients_[{event.at.where.node, event.at.client}];
     const auto message = [&event] {
-        return text(event.sender) + " number " + std::to_string(event.number);
+        return totem::text("{} number {}", text(event.sender), event.number);
     };
     const auto said = said_.find(event.sender);
     if (said == said_.end() || event.number == 0 || event.number > said->second.contents.size() ||
@@ -187,9 +188,9 @@ void Groups::check_vouched(const GroupHeard& event, Client& client, std::uint64_
     const std::uint64_t place = combine(combine(client.ring, before), event.at.client % 2);
     if (event.vouched && before != 0 && vouched_.put(place, item) != item) {
         violate(event.at, "E8.5",
-                "the daemon vouches for " + text(event.sender) + " number " +
-                    std::to_string(event.number) +
-                    ", where another has vouched for another message");
+                totem::text("the daemon vouches for {} number {}, where another has vouched for "
+                            "another message",
+                            text(event.sender), event.number));
     }
 }
 
@@ -273,8 +274,8 @@ void Groups::check_settled(const Settled& event, std::uint32_t group) {
             members += " " + text(member);
         }
         violate(Where{event.where.at, name.node, 0}, "E8.4",
-                "client " + text(client.self) + " still sees the members" + members + " and not " +
-                    std::to_string(expected.size()) + ", long after the heal");
+                totem::text("client {} still sees the members{} and not {}, long after the heal",
+                            text(client.self), members, expected.size()));
     }
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sim/trace/checker.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -30,7 +31,7 @@ class KeyChanges : public Checker {
             if (rings_[other] == rings_[node] && can_talk(before, keys_[other]) && applies("C5") &&
                 !can_talk(event, keys_[other])) {
                 violate(event.where, "C5",
-                        "its new keys part it from node " + std::to_string(other + 1));
+                        totem::text("its new keys part it from node {}", other + 1));
             }
         }
     }
@@ -39,7 +40,7 @@ class KeyChanges : public Checker {
             const KeysUsed& keys = keys_[node];
             if ((event.members & mask_of(node)) != 0 && std::min(keys.sends, keys.also) < newest_) {
                 violate(event.where, "C7",
-                        "node " + std::to_string(node + 1) + " still accepts an old key");
+                        totem::text("node {} still accepts an old key", node + 1));
             }
         }
     }

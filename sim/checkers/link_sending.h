@@ -12,6 +12,7 @@
 #include "sim/model/options.h"
 #include "sim/model/profile.h"
 #include "sim/trace/checker.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -64,7 +65,7 @@ class LinkSending : public Checker {
         }
         if (++node.wakes > wakes_max_) {
             violate(event.where, "N7",
-                    "spins: woke " + std::to_string(node.wakes) + " times in " + text(kWindow));
+                    totem::text("spins: woke {} times in {}", node.wakes, text(kWindow)));
         }
     }
 

@@ -1,5 +1,7 @@
 #include "sim/checkers/message_order.h"
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 MessageOrder::MessageOrder(Findings& findings, const Ledger& ledger, std::uint32_t nodes, Seq first)
@@ -17,9 +19,8 @@ void MessageOrder::on(const Originated& event) {
     const bool other_bytes = event.bytes_known && entry->hash != event.hash;
     if (other_node || other_bytes) {
         violate(event.where, "E1.3",
-                "number " + text(event.seq) + " of ring " + text(event.ring) +
-                    " given twice; first by node " + std::to_string(entry->node + 1) + " life " +
-                    std::to_string(entry->life));
+                totem::text("number {} of ring {} given twice; first by node {} life {}",
+                            text(event.seq), text(event.ring), entry->node + 1, entry->life));
     }
 }
 
@@ -42,8 +43,8 @@ void MessageOrder::check_content(const Delivered& event) {
     }
     if (id_of(entry->node) != event.sender) {
         violate(event.where, "E1.2",
-                "message " + text(event.seq) + " of node " + std::to_string(entry->node + 1) +
-                    " delivered as if from " + std::to_string(totem::raw(event.sender)));
+                totem::text("message {} of node {} delivered as if from {}", text(event.seq),
+                            entry->node + 1, totem::raw(event.sender)));
     }
     const bool same = entry->hash == event.hash && entry->size == event.size &&
                       entry->guarantee == event.guarantee;
@@ -70,9 +71,9 @@ void MessageOrder::check_gap(const Delivered& event, const Process& process) {
         }
         if (entry && entry->known && (process.members & mask_of(entry->node)) != 0) {
             violate(event.where, "E6.3",
-                    "number " + text(seq) + " of node " + std::to_string(entry->node + 1) +
-                        " skipped, which is a member of the transitional configuration " +
-                        members_text(process.members));
+                    totem::text("number {} of node {} skipped, which is a member of the "
+                                "transitional configuration {}",
+                                text(seq), entry->node + 1, members_text(process.members)));
             return;
         }
     }

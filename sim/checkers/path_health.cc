@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "sim/trace/promise_record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -46,8 +47,8 @@ PathHealth::PathHealth(Findings& findings, const Options& options)
       last_token_(options.nodes) {}
 
 std::string PathHealth::name_of(Direction path) {
-    return "network " + std::to_string(path.network) + " from node " +
-           std::to_string(path.from + 1) + " to node " + std::to_string(path.to + 1);
+    return totem::text("network {} from node {} to node {}", path.network, path.from + 1,
+                       path.to + 1);
 }
 
 // ---- what really happens ------------------------------------------------------------------------
@@ -290,8 +291,8 @@ void PathHealth::on(const DatagramSent& event) {
     }
     if (!on_backup_.empty() && now - on_backup_.front().where.at > kBurstMax) {
         violate(on_backup_.front().where, "N14",
-                "sends over network " + std::to_string(on_backup_.front().network) +
-                    " although one of higher priority works");
+                totem::text("sends over network {} although one of higher priority works",
+                            on_backup_.front().network));
         on_backup_.clear();
     }
     if (now >= next_check_) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sim/model/promise.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -36,8 +37,8 @@ fault::Paths broken_paths(const Fault& fault) {
 }
 
 std::string path_text(Direction path) {
-    return "network " + std::to_string(path.network) + " from node " +
-           std::to_string(path.from + 1) + " to node " + std::to_string(path.to + 1);
+    return totem::text("network {} from node {} to node {}", path.network, path.from + 1,
+                       path.to + 1);
 }
 
 }  // namespace
@@ -130,8 +131,8 @@ void PathUse::check_mtu(const Where& where, const fault::Mtu& mtu) {
     for (const Direction path : directions_) {
         if (hits(mtu.paths, path) && reports_[path].receiver.mtu > mtu.bytes) {
             violate(where, "N15",
-                    path_text(path) + " has an MTU of " + std::to_string(mtu.bytes) + ", not " +
-                        std::to_string(reports_[path].receiver.mtu));
+                    totem::text("{} has an MTU of {}, not {}", path_text(path), mtu.bytes,
+                                reports_[path].receiver.mtu));
         }
     }
 }
@@ -184,9 +185,8 @@ void PathUse::count_share(const DatagramSent& event) {
     applies("N10");
     if (const auto least = std::ranges::min_element(shares); *least < each * 2 / 3) {
         miss(event.where, "N10",
-             "network " + std::to_string(least - shares.begin()) + " carried " +
-                 std::to_string(*least) + " of " + std::to_string(each * shares.size()) +
-                 " frames, although all networks were healthy");
+             totem::text("network {} carried {} of {} frames, although all networks were healthy",
+                         least - shares.begin(), *least, each * shares.size()));
     }
     std::ranges::fill(shares, 0);
 }

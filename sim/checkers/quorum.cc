@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 void Quorum::on(const Started& event) {
@@ -97,8 +99,8 @@ void Quorum::check_quorate(const QuorumView& event, const QuorumView& before) {
     const std::uint32_t node = event.where.node;
     const Share found = share(node, votes_.at_most(node, event.members), event.expected);
     const auto evidence = [&event] {
-        return "quorate with " + members_text(event.members) + ", expecting " +
-               std::to_string(event.expected) + " votes";
+        return totem::text("quorate with {}, expecting {} votes", members_text(event.members),
+                           event.expected);
     };
     if (found == Share::kTooFew) {
         // Between the configuration and the end of its synchronisation this is Q16, after it Q2.
@@ -147,9 +149,8 @@ void Quorum::check_settled(const Settled& event, std::uint32_t node) {
     const bool may = share(node, most, view.expected) != Share::kTooFew;
     if (applies("Q1") && (view.quorate ? !may : must)) {
         violate(event.where, "Q1",
-                "node " + std::to_string(node + 1) + (view.quorate ? " is" : " is not") +
-                    " quorate in a ring of " + members_text(event.members) +
-                    " long after the heal");
+                totem::text("node {}{} quorate in a ring of {} long after the heal", node + 1,
+                            view.quorate ? " is" : " is not", members_text(event.members)));
     }
 }
 

@@ -12,6 +12,7 @@
 
 #include "sim/model/quorum_rules.h"
 #include "sim/trace/checker.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -69,8 +70,8 @@ class RaisedVotes : public Checker {
         const bool judged = !lowered_ && (left_out_ & mask_of(event.at.where.node)) == 0;
         if (judged && node.round_trips >= kRoundTrips && node.view.expected < node.due) {
             violate(event.at.where, "Q9",
-                    "still expects " + std::to_string(node.view.expected) +
-                        " votes after it has reloaded a file with " + std::to_string(node.due));
+                    totem::text("still expects {} votes after it has reloaded a file with {}",
+                                node.view.expected, node.due));
         }
     }
 

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <limits>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 namespace {
@@ -20,7 +22,7 @@ std::string shown_value(std::string_view data) {
 }
 
 std::string key_of_node(const std::string& key, std::uint32_t owner) {
-    return key + " of node " + std::to_string(owner + 1);
+    return totem::text("{} of node {}", key, owner + 1);
 }
 
 }  // namespace

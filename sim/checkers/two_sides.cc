@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 void TwoSides::on(const Started& event) {
@@ -87,8 +89,9 @@ void TwoSides::check_known_votes(const QuorumView& view) {
         breaks_ties(options_, file) || (either_of_two(options_, file) && known <= 2);
     if (applies("Q2") && votes < known / 2 + (half_suffices ? 0 : 1)) {
         violate(view.where, "Q2",
-                "quorate with " + members_text(view.members) + ", although it has known of " +
-                    std::to_string(known) + " votes, and no command has lowered them");
+                totem::text("quorate with {}, although it has known of {} votes, and no command "
+                            "has lowered them",
+                            members_text(view.members), known));
     }
 }
 

@@ -1,6 +1,7 @@
 #include "sim/checkers/virtual_synchrony.h"
 
 #include "sim/model/random.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -34,11 +35,11 @@ void VirtualSynchrony::compare(const Where& where, std::map<Passage, Delivery>& 
     const Delivery& theirs = found->second;
     if (!added && (theirs.hash != mine.hash || theirs.count != mine.count)) {
         violate(where, property,
-                "from ring " + text(process.passage.from) + " to " + text(process.passage.to) +
-                    " together with " + members_text(process.passage.together) + ": delivered " +
-                    std::to_string(mine.count) + " messages, the last " + text(mine.last) +
-                    "; node " + std::to_string(theirs.node + 1) + " delivered " +
-                    std::to_string(theirs.count) + ", the last " + text(theirs.last));
+                totem::text("from ring {} to {} together with {}: delivered {} messages, the last "
+                            "{}; node {} delivered {}, the last {}",
+                            text(process.passage.from), text(process.passage.to),
+                            members_text(process.passage.together), mine.count, text(mine.last),
+                            theirs.node + 1, theirs.count, text(theirs.last)));
     }
 }
 
@@ -56,8 +57,8 @@ void VirtualSynchrony::on(const Configured& event) {
         compare(event.where, within_, process, "E4");
         if (!process.own.empty()) {
             violate(event.where, "E3",
-                    "left ring " + text(process.ring) + " without delivering its own message " +
-                        std::to_string(*process.own.begin()));
+                    totem::text("left ring {} without delivering its own message {}",
+                                text(process.ring), *process.own.begin()));
         }
     }
     process.configured = true;

@@ -13,6 +13,7 @@
 #include "sim/node/config_text.h"
 #include "sim/trace/config_record.h"
 #include "sim/trace/promise_record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -153,7 +154,7 @@ change::Observation ConfigEditor::observe(std::uint32_t index) const {
         entry.links = {totem::LinkId{0}};
         entry.replica =
             found.files() == nullptr ||
-            (replica != nullptr && std::ranges::count(replica->status().synced, member.id) != 0);
+            (replica != nullptr && std::ranges::contains(replica->status().synced, member.id));
         const auto peer = core.peers().find(member.id);
         if (member.id == seen.self) {
             entry.stored = core.standing().stored_version;
@@ -234,10 +235,9 @@ void ConfigEditor::write(Instant now, std::uint32_t index, ClusterConfig& config
                                              config,
                                              edited,
                                              overridden(index)});
-    world_.recorder.log(now, "The administrator writes corosync.conf version " +
-                                 std::to_string(config.version) + " on node " +
-                                 std::to_string(index + 1) + ": nodes " +
-                                 members_text(config.listed));
+    world_.recorder.log(
+        now, totem::text("The administrator writes corosync.conf version {} on node {}: nodes {}",
+                         config.version, index + 1, members_text(config.listed)));
     if (writer.files() != nullptr && route == Route::kUsual) {
         writer.files()->config()->write(text);
         writer.client(kCfsd).poke(now);
@@ -439,8 +439,8 @@ bool ConfigEditor::proceed(Instant now, Edit& edit, Run& run) {
     } else if (const auto* expect = std::get_if<change::SetExpected>(&action)) {
         on.expect_votes(now, expect->votes);
     } else if (const auto* refusal = std::get_if<change::Refuse>(&action)) {
-        world_.recorder.log(now, "pvecm refuses the change, for reason " +
-                                     std::to_string(static_cast<unsigned>(refusal->why.kind)));
+        world_.recorder.log(now, totem::text("pvecm refuses the change, for reason {}",
+                                             static_cast<unsigned>(refusal->why.kind)));
         return true;
     } else if (std::holds_alternative<change::Done>(action)) {
         return finish(now, edit, run);

@@ -7,6 +7,7 @@
 
 #include "sim/trace/config_record.h"
 #include "totem/client/fields.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -153,7 +154,7 @@ void QuorumDevice::end_dismissed_client(Instant now, std::uint32_t index) {
         world_.recorder.publish(QuorumInput{where, QuorumInput::Kind::kDeviceVote});
         world_.recorder.tell_checkers(ConfigStep{where, ConfigStep::Kind::kDeviceDismissed});
         world_.recorder.log(
-            now, "The quorum device of the removed node " + std::to_string(index + 1) + " ends");
+            now, totem::text("The quorum device of the removed node {} ends", index + 1));
     }
 }
 

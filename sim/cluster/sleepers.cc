@@ -9,6 +9,7 @@
 #include "sim/model/timers.h"
 #include "sim/node/config_text.h"
 #include "sim/trace/promise_record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -22,7 +23,7 @@ void Sleepers::begin(Instant now, const Fault& fault) {
         if ((fault.nodes() & mask_of(index)) == 0) {
             continue;
         }
-        if (world_.options.files.on && std::ranges::count(nights_, index, &Night::node) == 0) {
+        if (world_.options.files.on && !std::ranges::contains(nights_, index, &Night::node)) {
             nights_.push_back({fault, index, now + fault.lasts});
         } else {
             world_.recorder.tell_checkers(CommandRefused{{now, index, 0}, &fault});
@@ -172,8 +173,7 @@ void Sleepers::write(Instant now, const Command& command, const ClusterConfig& f
     for (Night& night : nights_) {
         night.begun = night.begun || night.node == command.sleeper;
     }
-    world_.recorder.log(now,
-                        "That is step " + std::to_string(++steps_) + " of sleeping and waking");
+    world_.recorder.log(now, totem::text("That is step {} of sleeping and waking", ++steps_));
     for (const fault::Interrupt& each : interrupts_) {
         const NodeMask others = all_nodes(world_.options.nodes) & ~each.nodes;
         const std::array<FaultKind, 4> effects{
@@ -187,7 +187,7 @@ void Sleepers::write(Instant now, const Command& command, const ClusterConfig& f
 }
 
 void Sleepers::switch_off(Instant now, std::uint32_t index) {
-    world_.recorder.log(now, "Node " + std::to_string(index + 1) + " is asleep, and goes off");
+    world_.recorder.log(now, totem::text("Node {} is asleep, and goes off", index + 1));
     if (chance(draw(world_.options.seed, Purpose::kConfig, 9, index), 600)) {
         node(index).leave(now);
         node(index).crash_client(now, kCfsd, DiskFate::kKept, node(index));

@@ -35,11 +35,11 @@ void add_nodes(const config::ClusterConfig& file, Cluster& cluster) {
         const std::string address = node.addresses.empty() ? "" : node.addresses.front().text;
         const bool by_address = node.nodeid == 0 || !config::IpAddress::parse(address);
         const std::string fallback =
-            by_address && !address.empty() ? address : "node" + std::to_string(node.nodeid);
+            by_address && !address.empty() ? address : totem::text("node{}", node.nodeid);
         cluster.nodes.push_back({id_in_config(node, file.totem),
                                  node.name.empty() ? fallback : node.name, node.quorum_votes});
     }
-    if (std::ranges::count(cluster.nodes, 0U, &ClusterNode::id) != 0) {
+    if (std::ranges::contains(cluster.nodes, 0U, &ClusterNode::id)) {
         cluster.notes.emplace_back(
             "Some nodes have no nodeid, so all are numbered from 1 in the order of the file.");
         for (std::uint32_t index = 0; index < cluster.nodes.size(); ++index) {
@@ -64,7 +64,7 @@ NodeList nodes_by_id(const Cluster& cluster, std::string_view word) {
                           ? first
                           : totem::parse_number<std::uint32_t>(word.substr(dash + 1));
     const auto exists = [&cluster](std::optional<std::uint32_t> id) {
-        return id && std::ranges::count(cluster.nodes, *id, &ClusterNode::id) != 0;
+        return id && std::ranges::contains(cluster.nodes, *id, &ClusterNode::id);
     };
     if (!exists(first) || !exists(last)) {
         return {};
@@ -80,9 +80,9 @@ std::string known_names(const Cluster& cluster) {
     for (std::size_t index = 0; index < cluster.nodes.size(); ++index) {
         const ClusterNode& node = cluster.nodes[index];
         if (index < kNamedMax) {
-            nodes += (index == 0 ? "" : ", ") + node.name + " (id " + std::to_string(node.id) + ")";
+            nodes += totem::text("{}{} (id {})", index == 0 ? "" : ", ", node.name, node.id);
         }
-        if (!node.site.empty() && std::ranges::count(sites, node.site) == 0) {
+        if (!node.site.empty() && !std::ranges::contains(sites, node.site)) {
             sites.push_back(node.site);
         }
     }
@@ -149,7 +149,7 @@ std::string Cluster::describe(const NodeList& some) const {
 Cluster default_cluster(std::uint32_t nodes) {
     Cluster cluster;
     for (std::uint32_t id = 1; id <= nodes; ++id) {
-        cluster.nodes.push_back({id, "node" + std::to_string(id)});
+        cluster.nodes.push_back({id, totem::text("node{}", id)});
     }
     return cluster;
 }
@@ -158,8 +158,8 @@ std::optional<std::string> read_device_net(const config::ClusterConfig& file, De
     if (const config::Key* const key = file.find("quorum.device.net.algorithm")) {
         if (key->text != "ffsplit" && key->text != "lms" && key->text != "2nodelms" &&
             key->text != "test") {
-            return file.file + ":" + std::to_string(key->line) +
-                   ": algorithm must be ffsplit, lms or 2nodelms";
+            return totem::text("{}:{}: algorithm must be ffsplit, lms or 2nodelms", file.file,
+                               key->line);
         }
         device.ffsplit = key->text == "ffsplit";
     }
@@ -171,8 +171,8 @@ std::optional<std::string> read_device_net(const config::ClusterConfig& file, De
     if (const config::Key* const key = file.find("quorum.device.net.tie_breaker")) {
         if (key->text != "lowest" && key->text != "highest" &&
             !totem::parse_number<std::uint32_t>(key->text)) {
-            return file.file + ":" + std::to_string(key->line) +
-                   ": tie_breaker must be lowest, highest or a node id";
+            return totem::text("{}:{}: tie_breaker must be lowest, highest or a node id", file.file,
+                               key->line);
         }
         device.tie_breaker = key->text;
     }
@@ -191,9 +191,9 @@ totem::Result<Cluster> parse_cluster(const std::string& text, const std::string&
     }
     const config::ClusterConfig& file = *loaded.config;
     if (file.nodes.empty() || file.nodes.size() > kExperimentNodesMax) {
-        return std::unexpected{path + ": the nodelist has " + std::to_string(file.nodes.size()) +
-                               " nodes; the simulator needs 1 to " +
-                               std::to_string(kExperimentNodesMax)};
+        return std::unexpected{
+            totem::text("{}: the nodelist has {} nodes; the simulator needs 1 to {}", path,
+                        file.nodes.size(), kExperimentNodesMax)};
     }
     config::Report report(path);
     config::check_quorum(file, true, report);
@@ -218,7 +218,7 @@ totem::Result<Cluster> parse_cluster(const std::string& text, const std::string&
     std::ranges::copy(omissions(loaded), std::back_inserter(cluster.notes));
     const auto twice = std::ranges::adjacent_find(cluster.nodes, {}, &ClusterNode::id);
     if (twice != cluster.nodes.end()) {
-        return std::unexpected{path + ": two nodes have the id " + std::to_string(twice->id)};
+        return std::unexpected{totem::text("{}: two nodes have the id {}", path, twice->id)};
     }
     return cluster;
 }

@@ -36,22 +36,22 @@ std::optional<std::uint32_t> read_milliseconds(const TomlTable& table, std::stri
     const std::chrono::milliseconds one{1};
     if (*duration < least * one || *duration > kMillisecondsMax * one ||
         *duration % one != Duration{}) {
-        table.fail(key, "must be whole milliseconds from " + std::to_string(least) + " to " +
-                            std::to_string(kMillisecondsMax));
+        table.fail(
+            key, totem::text("must be whole milliseconds from {} to {}", least, kMillisecondsMax));
     }
     return static_cast<std::uint32_t>(*duration / one);
 }
 
 Cluster named_nodes(const TomlTable& root, const TomlValue& names) {
     if (names.items.empty() || names.items.size() > kExperimentNodesMax) {
-        root.fail(names, "must list 1 to " + std::to_string(kExperimentNodesMax) + " names");
+        root.fail(names, totem::text("must list 1 to {} names", kExperimentNodesMax));
         return default_cluster(1);
     }
     Cluster cluster;
     for (const TomlValue& name : names.items) {
         const bool word = name.type == TomlValue::Type::kString && name.text != "all" &&
                           name.text.find_first_not_of("0123456789-") != std::string::npos;
-        if (!word || std::ranges::count(cluster.nodes, name.text, &ClusterNode::name) != 0) {
+        if (!word || std::ranges::contains(cluster.nodes, name.text, &ClusterNode::name)) {
             root.fail(names,
                       "must be a number of nodes, or different names, as in [\"pve1\", \"pve2\"]");
         }
@@ -171,7 +171,7 @@ void read_tie_break_nodes(const TomlTable& table, const TomlValue& value, Cluste
     choice.clear();
     for (const TomlValue& item : value.items.empty() ? std::vector{value} : value.items) {
         for (const std::uint32_t node : read_node_list(table, item, cluster)) {
-            choice += std::to_string(cluster.nodes[node].id) + " ";
+            choice += totem::text("{} ", cluster.nodes[node].id);
         }
     }
 }

@@ -2,6 +2,7 @@
 #include "sim/experiment/experiment.h"
 #include "sim/experiment/setup.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -48,7 +49,7 @@ std::string incident_text(const Incident& incident, const Cluster& cluster) {
         case Kind::kFlap:
             return "flapping every " + duration_text(incident.period) + " " + links;
         case Kind::kMtu:
-            return "MTU " + std::to_string(incident.number) + " " + links;
+            return totem::text("MTU {} {}", incident.number, links);
         case Kind::kNoMulticast:
             return "no multicast " + links;
         case Kind::kNetworkDown:
@@ -80,7 +81,7 @@ std::string incident_text(const Incident& incident, const Cluster& cluster) {
         case Kind::kDeviceCut:
             return "quorum device cut off from " + nodes;
         case Kind::kExpectedVotes:
-            return "pvecm expected " + std::to_string(incident.number) + " on " + nodes;
+            return totem::text("pvecm expected {} on {}", incident.number, nodes);
         case Kind::kAddNode:
             return nodes + " added";
         case Kind::kRemoveNode:
@@ -125,9 +126,8 @@ std::string describe(const Incident& incident, const Cluster& cluster) {
         return incident.name;
     }
     return incident_text(incident, cluster) +
-           (incident.network
-                ? " on network " + std::to_string(cluster.networks.at(*incident.network))
-                : "") +
+           (incident.network ? totem::text(" on network {}", cluster.networks.at(*incident.network))
+                             : "") +
            (incident.every && incident.lasts ? ", for " + duration_text(*incident.lasts) +
                                                    " of every " + duration_text(*incident.every)
                                              : "");

@@ -8,6 +8,7 @@
 
 #include "sim/experiment/setup.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -191,8 +192,7 @@ std::vector<Duration> Judge::latencies(const std::vector<Sample>& samples) const
 ExpectationResult Judge::is_fast(std::vector<Duration> values, std::size_t failed) const {
     const std::string count = std::to_string(values.size());
     const auto p99 = percentile(std::move(values), 99);
-    const std::string failures =
-        failed == 0 ? "" : "; " + std::to_string(failed) + " writes failed";
+    const std::string failures = failed == 0 ? "" : totem::text("; {} writes failed", failed);
     if (!p99) {
         return {.detail = "nothing got through in that time" + failures};
     }

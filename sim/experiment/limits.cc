@@ -10,6 +10,7 @@
 #include "totem/client/messages.h"
 #include "totem/config/knet.h"
 #include "totem/config/quorum_check.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -38,16 +39,16 @@ bool within_cluster(const NodeList& nodes, const Cluster& cluster) {
 
 Refusal cluster_error(const Cluster& cluster) {
     if (cluster.nodes.empty() || cluster.nodes.size() > kExperimentNodesMax) {
-        return "the simulator runs 1 to " + std::to_string(kExperimentNodesMax) + " nodes, not " +
-               std::to_string(cluster.nodes.size());
+        return totem::text("the simulator runs 1 to {} nodes, not {}", kExperimentNodesMax,
+                           cluster.nodes.size());
     }
     if (cluster.networks.empty() || cluster.networks.size() > kNetworksMax) {
-        return "a cluster has 1 to " + std::to_string(kNetworksMax) + " networks";
+        return totem::text("a cluster has 1 to {} networks", kNetworksMax);
     }
     if (std::ranges::max(cluster.nodes, {}, &ClusterNode::votes).votes > kVotesOfNodeMax ||
         cluster.quorum.device.votes.value_or(0) > kVotesOfNodeMax) {
-        return "the simulator gives a node or a device at most " + std::to_string(kVotesOfNodeMax) +
-               " votes";
+        return totem::text("the simulator gives a node or a device at most {} votes",
+                           kVotesOfNodeMax);
     }
     if (!cluster.corosync.empty() && !cluster.fits_corosync()) {
         return "with several networks or secauth, a corosync needs transport = \"knet\"";
@@ -55,7 +56,7 @@ Refusal cluster_error(const Cluster& cluster) {
     const bool knet = cluster.totem.transport == totem::config::Transport::kKnet;
     const std::uint32_t most = knet ? totem::config::kKnetFrameMax : kNetmtuMost;
     if (cluster.totem.netmtu < kNetmtuLeast || cluster.totem.netmtu > most) {
-        return "netmtu must be " + std::to_string(kNetmtuLeast) + " to " + std::to_string(most);
+        return totem::text("netmtu must be {} to {}", kNetmtuLeast, most);
     }
     if (std::chrono::milliseconds{std::max(cluster.timers().token, cluster.timers().consensus)} >
         kTimeoutMax) {
@@ -129,16 +130,16 @@ Refusal workload_error(const Experiment& experiment) {
         return "a sender is not a node of the cluster";
     }
     if (load.message_bytes < kPayloadMin || load.message_bytes > totem::client::kMessageMax) {
-        return "a message has " + std::to_string(kPayloadMin) + " to " +
-               std::to_string(totem::client::kMessageMax) + " bytes";
+        return totem::text("a message has {} to {} bytes", kPayloadMin, totem::client::kMessageMax);
     }
     if (load.write_bytes < 1 || load.write_bytes > kWriteBytesMax) {
-        return "a write has 1 to " + std::to_string(kWriteBytesMax) + " bytes";
+        return totem::text("a write has 1 to {} bytes", kWriteBytesMax);
     }
     const std::uint32_t in_flight = std::max(load.messages_in_flight, load.writes_in_flight);
     if (in_flight > kInFlightMax || (in_flight != 0 && experiment.length > kFloodLengthMax)) {
-        return "a flood may last " + duration_text(kFloodLengthMax) + ", with at most " +
-               std::to_string(kInFlightMax) + " messages or writes under way on a node";
+        return totem::text(
+            "a flood may last {}, with at most {} messages or writes under way on a node",
+            duration_text(kFloodLengthMax), kInFlightMax);
     }
     if (experiment.compare && !load.runs_ha()) {
         return "--compare needs a workload with files and HA, and without a flood";
@@ -176,10 +177,10 @@ Refusal kind_error(const Incident& incident, const Experiment& experiment) {
         case Kind::kPartition:
             return sides_error(incident.sides, cluster);
         case Kind::kFlap:
-            return unless(incident.period >= std::chrono::milliseconds{1} &&
-                              lasts / incident.period <= 2 * kFlapsMax,
-                          "a link may flap " + std::to_string(kFlapsMax) +
-                              " times, with a period of 1 ms or more");
+            return unless(
+                incident.period >= std::chrono::milliseconds{1} &&
+                    lasts / incident.period <= 2 * kFlapsMax,
+                totem::text("a link may flap {} times, with a period of 1 ms or more", kFlapsMax));
         case Kind::kNoMulticast:
             return unless(cluster.totem.transport == totem::config::Transport::kUdp,
                           "only the transport udp uses multicast");
@@ -221,7 +222,7 @@ Refusal repeat_error(const Incident& incident, Duration length) {
         return "until must be after at";
     }
     return (end - incident.at) / *incident.every > kFlapsMax
-               ? "it may repeat at most " + std::to_string(kFlapsMax) + " times"
+               ? totem::text("it may repeat at most {} times", kFlapsMax)
                : Refusal{};
 }
 
@@ -238,7 +239,7 @@ Refusal entries_error(const Experiment& experiment) {
         }
         beginnings += occurrences(incident, experiment.length).size();
         if (beginnings > kBeginningsMax) {
-            return "all faults together may begin " + std::to_string(kBeginningsMax) + " times";
+            return totem::text("all faults together may begin {} times", kBeginningsMax);
         }
     }
     for (const Expectation& expectation : experiment.expectations) {
@@ -296,7 +297,7 @@ std::optional<std::string> experiment_error(const Experiment& experiment) {
                ", not " + duration_text(experiment.length);
     }
     if (experiment.timeline.size() > kIncidentsMax) {
-        return "a timeline may have at most " + std::to_string(kIncidentsMax) + " faults";
+        return totem::text("a timeline may have at most {} faults", kIncidentsMax);
     }
     Refusal error = cluster_error(experiment.cluster);
     error = error ? error : hardware_error(experiment.hardware);

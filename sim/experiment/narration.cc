@@ -44,7 +44,7 @@ std::vector<std::string> changes_text(const NodeState& before, const NodeState& 
     add(before.frozen != state.frozen, state.frozen ? "frozen" : "running again");
     add(before.operational && !state.operational, "forming a new ring");
     add(before.ring != state.ring && state.ring != 0,
-        "in ring " + std::to_string(state.ring) + " of " + cluster.describe(state.members));
+        totem::text("in ring {} of {}", state.ring, cluster.describe(state.members)));
     add(before.quorate != state.quorate, state.quorate ? "quorate" : "quorum lost");
     add(before.up && files_text(before) != files_text(state), files_text(state));
     return changes;

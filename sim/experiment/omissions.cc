@@ -83,7 +83,7 @@ std::vector<std::string> omissions(const config::LoadResult& loaded) {
     std::vector<std::uint32_t> told;
     for (const config::Warning& warning : loaded.warnings) {
         if (warning.text.contains("no effect")) {
-            notes.push_back("Line " + std::to_string(warning.line) + ": " + warning.text + '.');
+            notes.push_back(totem::text("Line {}: {}.", warning.line, warning.text));
             told.push_back(warning.line);
         }
     }
@@ -93,7 +93,7 @@ std::vector<std::string> omissions(const config::LoadResult& loaded) {
     std::ranges::copy(device_notes(file), std::back_inserter(notes));
     std::vector<std::string> ignored;
     for (const config::Key& key : file.keys) {
-        if (key.line != 0 && std::ranges::count(told, key.line) == 0 && is_left_out(key, file)) {
+        if (key.line != 0 && !std::ranges::contains(told, key.line) && is_left_out(key, file)) {
             ignored.emplace_back(key.name);
         }
     }

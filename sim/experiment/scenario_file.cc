@@ -8,6 +8,7 @@
 #include "sim/scenario/scenario.h"
 #include "sim/scenario/toml_table.h"
 #include "sim/scenario/units.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -143,7 +144,7 @@ totem::Result<Experiment> load_experiment(const std::string& path) {
     read_settings(root, experiment);
     for (const std::string_view key : {"link", "fault", "expect"}) {
         if (root.tables(key).size() > kTablesMax) {
-            root.fail(key, "a scenario may have at most " + std::to_string(kTablesMax));
+            root.fail(key, totem::text("a scenario may have at most {}", kTablesMax));
             return std::unexpected{*file.error()};
         }
     }

@@ -7,6 +7,7 @@
 
 #include "sim/model/random.h"
 #include "totem/config/knet.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -173,7 +174,7 @@ std::vector<Incident> StoryDraws::troubles() {
 
 Experiment draw_story(std::uint64_t seed, std::optional<std::uint32_t> nodes) {
     StoryDraws draws(seed);
-    Experiment story{.title = "Story " + std::to_string(seed),
+    Experiment story{.title = totem::text("Story {}", seed),
                      .cluster = draws.cluster(nodes),
                      .workload = {.messages_per_second = 0.5, .writes_per_second = 0.2},
                      .timeline = draws.troubles(),

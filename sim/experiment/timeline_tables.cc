@@ -249,7 +249,7 @@ Incident read_incident(const TomlTable& table, const Experiment& experiment) {
         incident.nodes = read_node_list(table, "nodes", experiment.cluster);
     }
     if (!incident.name.empty() &&
-        std::ranges::count(experiment.timeline, incident.name, &Incident::name) != 0) {
+        std::ranges::contains(experiment.timeline, incident.name, &Incident::name)) {
         table.fail("name", "another fault has this name");
     }
     if (incident.at >= experiment.length) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "sim/model/draw_group.h"
+#include "totem/core/text.h"
 
 namespace sim::fault {
 
@@ -88,7 +89,7 @@ std::string time_text(Duration time) {
     const auto in = [ns](std::int64_t unit, const char* name) {
         std::string fraction = std::to_string(unit + ns % unit).replace(0, 1, 1, '.');
         fraction.erase(fraction.find_last_not_of(".0") + 1);
-        return std::to_string(ns / unit) + fraction + name;
+        return totem::text("{}{}{}", ns / unit, fraction, name);
     };
     if (ns == 0 || ns >= 1'000'000'000) {
         return in(1'000'000'000, "s");

@@ -8,6 +8,7 @@
 #include "sim/model/network_state.h"
 #include "sim/model/profile.h"
 #include "sim/model/random.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -203,7 +204,7 @@ std::uint32_t default_networks(std::string_view profile) {
 
 std::optional<std::string> networks_error(const Options& options, std::uint32_t count) {
     if (count < 1 || count > kNetworksMax) {
-        return "networks must be 1 to " + std::to_string(kNetworksMax);
+        return totem::text("networks must be 1 to {}", kNetworksMax);
     }
     if (count == 1 && only_network_faults(options.profile)) {
         return "the profile " + options.profile + " needs 2 or more networks";

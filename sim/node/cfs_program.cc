@@ -18,6 +18,7 @@
 #include "sim/trace/promise_record.h"
 #include "totem/client/cluster_watch.h"
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -350,7 +351,7 @@ void CfsProgram::check_forgotten() {
         if (!forgotten(change, effects_.replica.changed)) {
             recorder_->report(
                 {"file-order", "S4",
-                 "the kernel keeps what it had of inode " + std::to_string(raw(change.inode)),
+                 totem::text("the kernel keeps what it had of inode {}", raw(change.inode)),
                  where_});
         }
     }

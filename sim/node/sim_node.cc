@@ -11,6 +11,7 @@
 #include "sim/model/quorum_rules.h"
 #include "sim/model/random.h"
 #include "totem/core/codec.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -97,7 +98,7 @@ void SimNode::boot(Instant now) {
     now_ = now;
     if (pool_.live() != 0) {
         world_.recorder.report({"frames", "R13",
-                                "frames that nobody refers to: " + std::to_string(pool_.live()),
+                                totem::text("frames that nobody refers to: {}", pool_.live()),
                                 where()});
     }
     ++life_;

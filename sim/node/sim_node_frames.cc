@@ -8,6 +8,7 @@
 #include "totem/core/codec.h"
 #include "totem/core/receive_window.h"
 #include "totem/core/stats.h"
+#include "totem/core/text.h"
 #include "totem/link/frames.h"
 
 namespace sim {
@@ -209,7 +210,7 @@ void SimNode::send(const totem::Datagram& datagram) {
     if ((!type || kind == totem::FrameType::kData || event.riders != 0) &&
         bytes > world_.options.ring.frame_data_max + 2 * totem::kDataHeaderBytes) {
         world_.recorder.report(
-            {"frames", "X1", std::to_string(bytes) + " bytes do not fit into netmtu", where()});
+            {"frames", "X1", totem::text("{} bytes do not fit into netmtu", bytes), where()});
     }
     if (networks_ == nullptr) {
         frame_trace_.sent(where(), datagram, world_.options.ring);

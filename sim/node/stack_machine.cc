@@ -7,6 +7,7 @@
 #include "sim/trace/record.h"
 #include "totem/config/quorum_check.h"
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -19,8 +20,8 @@ totem::group::ClusterFacts facts_of(totem::NodeId self, const ClusterConfig& con
     for (std::uint32_t node = 0; node < kNodesMax; ++node) {
         if ((config.listed & mask_of(node)) != 0) {
             totem::group::NodeAddress address;
-            address.text = "10.0.0." + std::to_string(node + 1);
-            facts.nodes.push_back({id_of(node), "node" + std::to_string(node + 1), {address}});
+            address.text = totem::text("10.0.0.{}", node + 1);
+            facts.nodes.push_back({id_of(node), totem::text("node{}", node + 1), {address}});
         }
     }
     return facts;

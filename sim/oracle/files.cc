@@ -1,5 +1,7 @@
 #include "sim/oracle/files.h"
 
+#include "totem/core/text.h"
+
 namespace sim::oracle {
 
 namespace {
@@ -51,8 +53,8 @@ Verdict judge_loss(const std::string& name, const Meeting& meeting) {
         (kept.majority && !meeting.versions_decide)) {
         return {};
     }
-    return Breach{"S27", name + " is dropped for version " + std::to_string(kept.version) +
-                             ", where pmxcfs keeps " + std::to_string(meeting.lost.version)};
+    return Breach{"S27", totem::text("{} is dropped for version {}, where pmxcfs keeps {}", name,
+                                     kept.version, meeting.lost.version)};
 }
 
 Verdict judge(const Write& write, const Meeting& meeting) {

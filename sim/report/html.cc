@@ -5,6 +5,7 @@
 
 #include "sim/report/answer.h"
 #include "sim/report/assets.h"
+#include "totem/core/text.h"
 
 namespace sim::report {
 
@@ -16,7 +17,7 @@ std::string escaped(const std::string& text) {
     std::string html;
     for (const char c : printable(text)) {
         if (c == '<' || c == '>' || c == '&' || c == '"' || c == '\'') {
-            html += "&#" + std::to_string(static_cast<unsigned char>(c)) + ';';
+            html += totem::text("&#{};", static_cast<unsigned char>(c));
         } else {
             html += c;
         }

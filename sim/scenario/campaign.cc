@@ -23,6 +23,7 @@
 #include "sim/scenario/worker_processes.h"
 #include "totem/core/check.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -39,8 +40,8 @@ std::string& checked_run() {
 void print(const std::string& line) { std::printf("%s\n", line.c_str()); }
 
 void on_failed_check(const totem::CheckFailure& failure) {
-    const std::string what = "(" + std::string(failure.expression) + ") at " + failure.file + ":" +
-                             std::to_string(failure.line);
+    const std::string what =
+        totem::text("({}) at {}:{}", failure.expression, failure.file, failure.line);
     crash_if_worker({"check", what});
     print("violation: check  " + what);
     print("replay: " + checked_run());
@@ -151,9 +152,9 @@ void add(Totals& totals, const Outcome& outcome, const Request& request) {
 }
 
 void print_totals(const Totals& totals) {
-    print("seeds " + std::to_string(totals.seeds) + ", counted " + std::to_string(totals.counted) +
-          ", violations " + std::to_string(totals.violations) + ", rings installed " +
-          std::to_string(totals.rings) + ", deliveries " + std::to_string(totals.deliveries));
+    print(totem::text("seeds {}, counted {}, violations {}, rings installed {}, deliveries {}",
+                      totals.seeds, totals.counted, totals.violations, totals.rings,
+                      totals.deliveries));
 }
 
 // Rates are per second of processor time: what one core of its own would do.
@@ -162,35 +163,35 @@ void print_counters(const Request& request, const Totals& totals, double took) {
     const auto rate = [elapsed](std::uint64_t count) {
         return std::to_string(static_cast<std::uint64_t>(static_cast<double>(count) / elapsed));
     };
-    print("events " + std::to_string(totals.events) + ", " + rate(totals.events) + " events/s, " +
-          rate(totals.seeds * 3600) + " seeds/hour");
+    print(totem::text("events {}, {} events/s, {} seeds/hour", totals.events, rate(totals.events),
+                      rate(totals.seeds * 3600)));
     const auto torn = std::chrono::duration_cast<seconds>(totals.torn).count();
-    print("graphs that are not transitive: " + std::to_string(torn) + " s, with " +
-          std::to_string(totals.torn_rings) + " rings installed");
+    print(totem::text("graphs that are not transitive: {} s, with {} rings installed", torn,
+                      totals.torn_rings));
     std::string heals = "rings by one node after a heal:";
     for (std::size_t rings = 0; rings < totals.heals.size(); ++rings) {
-        heals += " " + std::to_string(rings) + "=" + std::to_string(totals.heals.at(rings));
+        heals += totem::text(" {}={}", rings, totals.heals.at(rings));
     }
     print(heals);
     std::string formed = "rings formed after a heal, in tenths of the time allowed:";
     for (std::size_t tenths = 0; tenths < totals.formed.size(); ++tenths) {
-        formed += " " + std::to_string(tenths) + "=" + std::to_string(totals.formed.at(tenths));
+        formed += totem::text(" {}={}", tenths, totals.formed.at(tenths));
     }
     print(formed);
     if (totals.path_failures > 0) {
-        print("path failures reported: " + std::to_string(totals.path_failures));
+        print(totem::text("path failures reported: {}", totals.path_failures));
     }
     if (totals.files.power_cuts > 0) {
         const FilesDone& files = totals.files;
-        print("files: acknowledged " + std::to_string(files.acknowledged) + ", epochs " +
-              std::to_string(files.epochs) + ", crashes of cfsds " + std::to_string(files.crashes) +
-              ", states adopted " + std::to_string(files.adoptions) + ", tails put aside " +
-              std::to_string(files.asides) + ", power cuts of all " +
-              std::to_string(files.power_cuts));
-        print("files: writes acknowledged under overrides " +
-              std::to_string(files.overridden_writes) + ", sides chosen " +
-              std::to_string(files.choices) + ", seeds that lost too many disks " +
-              std::to_string(files.exceptions));
+        print(
+            totem::text("files: acknowledged {}, epochs {}, crashes of cfsds {}, states adopted "
+                        "{}, tails put aside {}, power cuts of all {}",
+                        files.acknowledged, files.epochs, files.crashes, files.adoptions,
+                        files.asides, files.power_cuts));
+        print(
+            totem::text("files: writes acknowledged under overrides {}, sides chosen {}, seeds "
+                        "that lost too many disks {}",
+                        files.overridden_writes, files.choices, files.exceptions));
     }
     print(totals.coverage.text());
     if (draws_quorum(request.profile)) {
@@ -205,23 +206,22 @@ void print_seed(const Request& request, std::uint64_t seed, const Played& played
         return;
     }
     if (request.seeds == 1 || request.hashes || !request.scenario.empty()) {
-        print("seed " + std::to_string(seed) + " trace " + hex(outcome.trace_hash) + " rings " +
-              std::to_string(outcome.rings_installed) + " deliveries " +
-              std::to_string(outcome.deliveries) + " events " + std::to_string(outcome.events) +
-              " datagrams " + std::to_string(outcome.datagrams));
+        print(totem::text("seed {} trace {} rings {} deliveries {} events {} datagrams {}", seed,
+                          hex(outcome.trace_hash), outcome.rings_installed, outcome.deliveries,
+                          outcome.events, outcome.datagrams));
     }
     if (const auto& miss = outcome.miss) {
-        print("note: seed " + std::to_string(seed) + " misses the prediction " + miss->property +
-              " at " + text(miss->where) + ": " + miss->evidence);
+        print(totem::text("note: seed {} misses the prediction {} at {}: {}", seed, miss->property,
+                          text(miss->where), miss->evidence));
     }
     if (outcome.violation) {
         print_violation(outcome, replay_command(request, seed));
     } else if (request.enforce && !counts(outcome, request)) {
-        print("seed " + std::to_string(seed) + " does not count: ring changes " +
-              std::to_string(outcome.ring_changes) + ", deliveries " +
-              std::to_string(outcome.deliveries) + ", acknowledged " +
-              std::to_string(outcome.files.acknowledged) + ", crashes of cfsds " +
-              std::to_string(outcome.files.crashes));
+        print(
+            totem::text("seed {} does not count: ring changes {}, deliveries {}, acknowledged {}, "
+                        "crashes of cfsds {}",
+                        seed, outcome.ring_changes, outcome.deliveries, outcome.files.acknowledged,
+                        outcome.files.crashes));
     }
     std::fflush(stdout);
 }
@@ -241,8 +241,8 @@ void print_seed_range(const Request& request) {
     if (request.on_seed) {
         return;
     }
-    print("totem-sim " QUORATE_VERSION ", seeds " + std::to_string(request.first_seed) + " to " +
-          std::to_string(request.first_seed + request.seeds - 1));
+    print(totem::text("totem-sim " QUORATE_VERSION ", seeds {} to {}", request.first_seed,
+                      request.first_seed + request.seeds - 1));
 }
 
 void note_late_faults(const Scenario& scenario) {
@@ -353,8 +353,8 @@ void name_run_for_checks(std::string replay) {
 
 std::optional<std::string> request_error(const Request& request) {
     if (request.scenario.empty() && request.seconds > seconds_max(request.nodes)) {
-        return "a run of " + std::to_string(request.nodes) + " nodes may last at most " +
-               std::to_string(seconds_max(request.nodes)) + " seconds";
+        return totem::text("a run of {} nodes may last at most {} seconds", request.nodes,
+                           seconds_max(request.nodes));
     }
     if (!request.scenario.empty() && request.timers) {
         return "--timers is for random faults; a seed file has the key timers";
@@ -393,14 +393,15 @@ Scenario draw_scenario(const Request& request, std::uint64_t seed) {
 std::string replay_command(const Request& request, std::uint64_t seed) {
     if (!request.scenario.empty()) {
         return "totem-sim run --scenario " + totem::shell_word(request.scenario) +
-               (request.seed_given ? " --seed " + std::to_string(seed) : "") + " --log";
+               (request.seed_given ? totem::text(" --seed {}", seed) : "") + " --log";
     }
-    return "totem-sim run --nodes " + std::to_string(request.nodes) + " --seed " +
-           std::to_string(seed) + " --seconds " + std::to_string(request.seconds) + " --faults " +
-           request.profile + (request.layer == Layer::kRing ? " --layer ring" : "") +
-           (request.timers ? " --timers " + std::string(timers_name(*request.timers)) : "") +
-           (request.transport ? " --transport " + std::string(to_string(*request.transport)) : "") +
-           (request.networks ? " --networks " + std::to_string(*request.networks) : "") + " --log";
+    return totem::text(
+        "totem-sim run --nodes {} --seed {} --seconds {} --faults {}{}{}{}{} --log", request.nodes,
+        seed, request.seconds, request.profile,
+        request.layer == Layer::kRing ? " --layer ring" : "",
+        request.timers ? " --timers " + std::string(timers_name(*request.timers)) : "",
+        request.transport ? " --transport " + std::string(to_string(*request.transport)) : "",
+        request.networks ? totem::text(" --networks {}", *request.networks) : "");
 }
 
 Outcome run_scenario(const Scenario& scenario, bool log, bool trace) {

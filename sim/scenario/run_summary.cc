@@ -30,7 +30,7 @@ std::string hanging(const std::string& lead, const std::string& words) {
 }
 
 std::string amount(std::uint64_t count, const std::string& noun) {
-    return std::to_string(count) + ' ' + noun + (count == 1 ? "" : "s");
+    return totem::text("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 std::string alternatives(const std::set<std::string>& words) {
@@ -96,10 +96,11 @@ std::string RunSummary::cluster_text() const {
         words += seeds_ == 1 ? "Not" : "In " + amount(with_corosync_, "seed") + ", not";
         words += " all had totemd's link layer; a node without it stands for a corosync. ";
     }
-    words += "In " + std::to_string(seconds) + " simulated seconds" +
-             (seeds_ == 1 ? "" : " of " + amount(seeds_, "seed")) +
-             ", which include the recovery after the faults, the ring changed " +
-             amount(ring_changes_, "time") + ", and clients got " + amount(deliveries_, "message");
+    words += totem::text(
+        "In {} simulated seconds{}, which include the recovery after the faults, the ring changed "
+        "{}, and clients got {}",
+        seconds, seeds_ == 1 ? "" : " of " + amount(seeds_, "seed"), amount(ring_changes_, "time"),
+        amount(deliveries_, "message"));
     if (options.files.on) {
         words += " and had " + amount(files_.acknowledged, "write") + " acknowledged";
     }

@@ -176,7 +176,7 @@ std::string format_quorum(const Options& options) {
     std::string votes;
     bool uneven = false;
     for (std::uint32_t node = 0; node < options.nodes; ++node) {
-        votes += (node == 0 ? "" : ", ") + std::to_string(options.votes.of(node));
+        votes += totem::text("{}{}", node == 0 ? "" : ", ", options.votes.of(node));
         uneven = uneven || options.votes.of(node) != 1;
     }
     const auto window = quorum.last_man_standing.count();
@@ -335,25 +335,32 @@ std::optional<std::string> empty_file_error(const std::string& path) {
 
 std::string format_scenario(const Scenario& scenario) {
     const Options& options = scenario.options;
-    std::string out = "seed = " + std::to_string(static_cast<std::int64_t>(options.seed)) +
-                      "\nnodes = " + std::to_string(options.nodes) + "\nseconds = " +
-                      std::to_string((options.duration - options.overtime) / seconds{1}) +
-                      "\nprofile = \"" + options.profile + "\"\nlayer = \"" +
-                      (options.layer == Layer::kRing ? "ring" : "stack") + "\"\n";
+    std::string out = totem::text(
+        "seed = {}\n"
+        "nodes = {}\n"
+        "seconds = {}\n"
+        "profile = \"{}\"\n"
+        "layer = \"{}\"\n",
+        static_cast<std::int64_t>(options.seed), options.nodes,
+        (options.duration - options.overtime) / seconds{1}, options.profile,
+        options.layer == Layer::kRing ? "ring" : "stack");
     if (options.timers != Timers::kLegacy) {
         out += "timers = \"" + std::string(timers_name(options.timers)) + "\"\n";
     }
     if (const auto wait =
             cfs::configured_disk_wait(options.files.follows_quorum, options.files.disk_wait)) {
-        out += "files_follow_quorum = true\nfiles_disk_wait = " +
-               std::to_string(*wait / std::chrono::milliseconds{1}) + "\n";
+        out += totem::text("files_follow_quorum = true\nfiles_disk_wait = {}\n",
+                           *wait / std::chrono::milliseconds{1});
     }
     if (const Networks& networks = options.networks; networks.link_layer != 0 || networks.knet) {
-        out += "networks = " + std::to_string(networks.count) + "\ntransport = \"" +
-               to_string(transport_of(networks)) +
-               "\"\nlink_layer = " + nodes_array(networks.link_layer) +
-               "\nfast_exclusion_ms = " + std::to_string(networks.detection.count()) + "\n" +
-               format_priorities(networks);
+        out += totem::text(
+            "networks = {}\n"
+            "transport = \"{}\"\n"
+            "link_layer = {}\n"
+            "fast_exclusion_ms = {}\n"
+            "{}",
+            networks.count, to_string(transport_of(networks)), nodes_array(networks.link_layer),
+            networks.detection.count(), format_priorities(networks));
         if (networks.knet) {
             out += "link_mode = \"" + std::string(link_mode_name(networks.knet->mode)) + "\"\n";
         }

@@ -218,7 +218,7 @@ NodeMask read_nodes(const TomlTable& table, std::string_view key, std::uint32_t 
         mask |= ids ? mask_of(static_cast<std::uint32_t>(id.integer - 1)) : 0;
     }
     if (!ids) {
-        table.fail(*list, "must be a list of node ids, 1 to " + std::to_string(nodes));
+        table.fail(*list, totem::text("must be a list of node ids, 1 to {}", nodes));
     }
     return mask;
 }

@@ -25,15 +25,14 @@ std::uint64_t total_of(const Occasions& occasions) {
 std::string share_text(std::string_view property, const Occasions& occasions) {
     const auto words = property_words(std::string(property));
     const std::uint64_t total = total_of(occasions);
-    return std::string(property) + (words ? " (" + words->name + ")" : "") + ": checked " +
-           std::to_string(occasions.checked) + " of " + std::to_string(total) + " times (" +
-           std::to_string(100 * occasions.checked / total) + " %)";
+    return totem::text("{}{}: checked {} of {} times ({} %)", property,
+                       words ? " (" + words->name + ")" : "", occasions.checked, total,
+                       100 * occasions.checked / total);
 }
 
 std::string command_text(std::string_view name, const CommandCount& count) {
-    return std::string(name) + ": carried out " + std::to_string(count.carried_out) + " of " +
-           std::to_string(count.drawn) + " times (" +
-           std::to_string(100 * count.carried_out / count.drawn) + " %)";
+    return totem::text("{}: carried out {} of {} times ({} %)", name, count.carried_out,
+                       count.drawn, 100 * count.carried_out / count.drawn);
 }
 
 std::string unknown_floor_text(const std::string& name) {
@@ -42,7 +41,7 @@ std::string unknown_floor_text(const std::string& name) {
 }
 
 std::string below_text(std::uint32_t percent) {
-    return ", below its floor of " + std::to_string(percent) + " %";
+    return totem::text(", below its floor of {} %", percent);
 }
 
 // These two return nothing if the floor is reached.
@@ -138,17 +137,17 @@ std::vector<std::string> shortfalls(const Tally& tally, const Floors& floors,
     }
     for (const auto& [property, occasions] : tally) {
         if (occasions.missed > 1 + occasions.seeds / kSeedsPerMiss) {
-            found.push_back("prediction " + std::string(property) + " was missed by " +
-                            std::to_string(occasions.missed) + " of " +
-                            std::to_string(occasions.seeds) + " seeds, which is too many");
+            found.push_back(
+                totem::text("prediction {} was missed by {} of {} seeds, which is too many",
+                            property, occasions.missed, occasions.seeds));
         }
     }
     if (const auto row = tally.find("L19"); row != tally.end()) {
         const std::uint64_t total = total_of(row->second);
         const std::uint64_t late = total - row->second.checked;
         if (late > 1 + total / 20) {
-            found.push_back("L19: writes were late in " + std::to_string(late) + " of " +
-                            std::to_string(total) + " periods of random loss");
+            found.push_back(totem::text("L19: writes were late in {} of {} periods of random loss",
+                                        late, total));
         }
     }
     return found;

@@ -111,7 +111,7 @@ TomlFile::TomlFile(std::string path) : path_(std::move(path)) {
         return;
     }
     if (const std::uint32_t line = overlong_key_line(*text); line != 0) {
-        fail(line, "a line may have at most " + std::to_string(kDotsPerLineMax) + " dots");
+        fail(line, totem::text("a line may have at most {} dots", kDotsPerLineMax));
         return;
     }
     const toml::parse_result parsed = toml::parse(*text);
@@ -134,7 +134,7 @@ TomlTable TomlFile::root() { return {*this, root_, ""}; }
 
 void TomlFile::fail(std::uint32_t line, const std::string& message) {
     if (!error_) {
-        error_ = path_ + ":" + std::to_string(line) + ": " + message;
+        error_ = totem::text("{}:{}: {}", path_, line, message);
         std::ranges::replace_if(
             *error_, [](unsigned char c) { return c < ' ' || c == 0x7F; }, '?');
     }
@@ -187,8 +187,7 @@ std::optional<std::int64_t> TomlTable::integer(std::string_view key, std::int64_
     const TomlValue* const value = find(key);
     if (value != nullptr &&
         (value->type != ValueType::kInteger || value->integer < least || value->integer > most)) {
-        fail(*value, "must be a whole number from " + std::to_string(least) + " to " +
-                         std::to_string(most));
+        fail(*value, totem::text("must be a whole number from {} to {}", least, most));
         return std::nullopt;
     }
     return value == nullptr ? std::nullopt : std::optional(value->integer);

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "sim/scenario/workers.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -89,8 +90,8 @@ int end_worker(const WorkerProcess& worker) {
 
 std::string ending_text(int status) {
     return WIFSIGNALED(status)
-               ? "the simulator ended with signal " + std::to_string(WTERMSIG(status))
-               : "the simulator ended with exit status " + std::to_string(WEXITSTATUS(status));
+               ? totem::text("the simulator ended with signal {}", WTERMSIG(status))
+               : totem::text("the simulator ended with exit status {}", WEXITSTATUS(status));
 }
 
 class ProcessPool {

@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 namespace {
@@ -101,7 +103,7 @@ void ProgressLine::advance(double runs) {
     const double share = std::clamp(done_ / static_cast<double>(runs_), 0.0, 1.0);
     std::string bar(static_cast<std::size_t>(share * kWidth), '#');
     bar.resize(kWidth, '-');
-    const std::string what = runs_ == 1 ? "" : std::to_string(runs_) + " runs ";
+    const std::string what = runs_ == 1 ? "" : totem::text("{} runs ", runs_);
     std::fprintf(stderr, "\rSimulating %s[%s] %d %%\033[K", what.c_str(), bar.c_str(),
                  static_cast<int>(share * 100));
     shown_ = true;

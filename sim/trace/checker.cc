@@ -28,18 +28,18 @@ std::string text(const Where& where) {
     const auto us =
         std::chrono::duration_cast<std::chrono::microseconds>(where.at.time_since_epoch()).count();
     const std::string fraction = std::to_string(1'000'000 + us % 1'000'000).substr(1);
-    return std::to_string(us / 1'000'000) + "." + fraction + "s node " +
-           std::to_string(where.node + 1) + " life " + std::to_string(where.life);
+    return totem::text("{}.{}s node {} life {}", us / 1'000'000, fraction, where.node + 1,
+                       where.life);
 }
 
 std::string text(const RingId& ring) {
-    return std::to_string(totem::raw(ring.representative)) + "." + std::to_string(ring.seq);
+    return totem::text("{}.{}", totem::raw(ring.representative), ring.seq);
 }
 
 std::string text(Seq seq) { return std::to_string(seq.value); }
 
 std::string text(Duration duration) {
-    return std::to_string(duration / std::chrono::milliseconds{1}) + " ms";
+    return totem::text("{} ms", duration / std::chrono::milliseconds{1});
 }
 
 std::string members_text(NodeMask members) {

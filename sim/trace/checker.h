@@ -14,6 +14,7 @@
 #include "sim/trace/quorum_record.h"
 #include "sim/trace/record.h"
 #include "sim/trace/tally.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -156,8 +157,7 @@ class Checker {
     }
     void violate(const GroupWhere& at, std::string property, const std::string& evidence) {
         violate(at.where, std::move(property),
-                "client " + std::to_string(at.client) + " pid " + std::to_string(at.pid) + ": " +
-                    evidence);
+                totem::text("client {} pid {}: {}", at.client, at.pid, evidence));
     }
     void violate(const Where& where, std::string property, std::string evidence) {
         findings_->report({std::string(name_), std::move(property), std::move(evidence), where});

@@ -1,5 +1,7 @@
 #include "sim/trace/coverage.h"
 
+#include "totem/core/text.h"
+
 namespace sim {
 
 namespace {
@@ -67,8 +69,7 @@ std::string transitions_from(const Coverage& coverage, std::size_t state) {
     std::string out;
     for (std::size_t j = 0; j < Coverage::kStates; ++j) {
         if (const auto count = coverage.transitions.at(state).at(j); count != 0) {
-            out += std::string(" ") + kStateNames.at(state) + ">" + kStateNames.at(j) + "=" +
-                   std::to_string(count);
+            out += totem::text(" {}>{}={}", kStateNames.at(state), kStateNames.at(j), count);
         }
     }
     return out;
@@ -77,12 +78,10 @@ std::string transitions_from(const Coverage& coverage, std::size_t state) {
 std::string inputs_in(const Coverage& coverage, std::size_t state) {
     std::string out;
     for (std::size_t j = 0; j < Coverage::kInputs; ++j) {
-        out += std::string(" ") + kInputNames.at(j) + "=" +
-               std::to_string(coverage.inputs.at(state).at(j));
+        out += totem::text(" {}={}", kInputNames.at(j), coverage.inputs.at(state).at(j));
         if (j < Coverage::kKinds) {
             const auto& fate = coverage.fates.at(state).at(j);
-            out += "(" + std::to_string(fate[0]) + "/" + std::to_string(fate[1]) + "/" +
-                   std::to_string(fate[2]) + ")";
+            out += totem::text("({}/{}/{})", fate[0], fate[1], fate[2]);
         }
     }
     return out;
@@ -114,7 +113,7 @@ void Coverage::add(const Coverage& other) {
 std::string Coverage::features_text() const {
     std::string out = "features:";
     for (std::size_t i = 0; i < kFeatures; ++i) {
-        out += std::string(" ") + kFeatureNames.at(i) + "=" + std::to_string(features.at(i));
+        out += totem::text(" {}={}", kFeatureNames.at(i), features.at(i));
     }
     return out;
 }
@@ -136,7 +135,7 @@ std::string Coverage::text() const {
     }
     out += "\ngather reasons:";
     for (std::size_t i = 0; i < kReasons; ++i) {
-        out += " " + std::to_string(i) + "=" + std::to_string(reasons.at(i));
+        out += totem::text(" {}={}", i, reasons.at(i));
     }
     for (std::size_t i = 0; i < kStates; ++i) {
         out += std::string("\ninputs in ") + kStateNames.at(i) + ":";
@@ -158,7 +157,7 @@ std::vector<std::string> Coverage::missing() const {
         constexpr std::size_t kNotUsed = 1;  // corosync has no such reason
         constexpr auto kRare = static_cast<std::size_t>(totem::GatherReason::kRecoveryFull);
         if (reason != kNotUsed && reason != kRare && reasons.at(reason) == 0) {
-            out.push_back("gather for reason " + std::to_string(reason));
+            out.push_back(totem::text("gather for reason {}", reason));
         }
     }
     for (std::size_t cell = 0; cell < kStates * kKinds * kFates; ++cell) {

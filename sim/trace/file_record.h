@@ -14,6 +14,7 @@
 #include "cfs/core/replica/replica.h"
 #include "sim/model/cluster_config.h"
 #include "sim/trace/record.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -174,11 +175,11 @@ struct FilesSettled {
 
 // For evidence.
 [[nodiscard]] inline std::string text(const cfs::Position& position) {
-    return "(" + std::to_string(position.epoch) + "," + std::to_string(position.index) + ")";
+    return totem::text("({},{})", position.epoch, position.index);
 }
 
 [[nodiscard]] inline std::string text(const FilePlace& place) {
-    return text(place.position) + "#" + std::to_string(place.digest.words[0] % 100000);
+    return totem::text("{}#{}", text(place.position), place.digest.words[0] % 100000);
 }
 
 }  // namespace sim

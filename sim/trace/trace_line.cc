@@ -75,7 +75,7 @@ std::string format(const TraceLine& line) {
     std::string_view rest = line.sentence;
     // A sentence that begins with a capital letter is about the world, not about a node.
     const bool of_node = rest.front() < 'A' || rest.front() > 'Z';
-    std::string out = of_node ? "node " + std::to_string(line.where.node + 1) + ": " : "";
+    std::string out = of_node ? totem::text("node {}: ", line.where.node + 1) : "";
     for (std::size_t open = rest.find('{'); open != std::string_view::npos; open = rest.find('{')) {
         const std::size_t close = rest.find('}', open);
         out.append(rest.substr(0, open))

@@ -11,6 +11,7 @@
 #include "sim/model/profile.h"
 #include "sim/model/random.h"
 #include "sim/workload/any_change.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -29,7 +30,7 @@ constexpr std::uint64_t kBlock = std::uint64_t{16} * 1024;
 constexpr milliseconds kProbeAgain{200};
 
 std::string numbered(const char* stem, std::uint32_t number) {
-    return stem + std::to_string(number);
+    return totem::text("{}{}", stem, number);
 }
 
 // Of something new: now and then one that nothing may have there.

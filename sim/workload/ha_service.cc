@@ -5,6 +5,7 @@
 
 #include "cfs/core/replica/quorum_check.h"
 #include "sim/workload/path_request.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -21,7 +22,7 @@ HaService::HaService(std::uint64_t ticket, const std::string& lock)
       ticket_(ticket) {}
 
 HaService HaService::agent(std::uint32_t node) {
-    const std::string host = "host" + std::to_string(node + 1);
+    const std::string host = totem::text("host{}", node + 1);
     HaService service(kTickets * (node + 1) + kFirstTicket, "ha_agent_" + host + "_lock");
     service.add_replacement("/nodes/" + host + "/lrm_status", false);
     return service;

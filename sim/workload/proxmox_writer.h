@@ -8,13 +8,14 @@
 #include <string>
 
 #include "sim/workload/path_request.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
 class ProxmoxWriter {
   public:
     explicit ProxmoxWriter(std::uint32_t node)
-        : name_("host" + std::to_string(node + 1)),
+        : name_(totem::text("host{}", node + 1)),
           manages_(node == 0),
           ticket_(kTickets * (node + 1) + kTickets / 16) {}
 

@@ -9,13 +9,14 @@
 
 #include "cfs/core/replica/replica.h"
 #include "sim/workload/path_request.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
 class Saver {
   public:
     explicit Saver(std::uint32_t node)
-        : path_("/saved" + std::to_string(node + 1)),
+        : path_(totem::text("/saved{}", node + 1)),
           ticket_(kTickets * (node + 1) + kTickets / 4 * 3) {}
 
     // The node's cfsd has started.

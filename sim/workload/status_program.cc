@@ -7,6 +7,7 @@
 
 #include "sim/model/random.h"
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -46,8 +47,8 @@ void StatusProgram::step(const GroupWhere& at, const totem::client::Input& input
 void StatusProgram::change_something(const Where& where) {
     Draws draws(options_->seed, Purpose::kLoad, combine(where.node, ++changes_));
     const std::string node = std::to_string(where.node + 1);
-    const std::string key = "key" + std::to_string(draws.below(1U << draws.below(6)));
-    std::string data = node + "." + std::to_string(changes_) + ".";
+    const std::string key = totem::text("key{}", draws.below(1U << draws.below(6)));
+    std::string data = totem::text("{}.{}.", node, changes_);
     const std::size_t padding = draws.chance(options_->load.large_per_mille / 4)
                                     ? cfs::kStatusValueBytesMax >> draws.below(4)
                                     : options_->load.bytes_max >> draws.below(8);

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "sim/workload/path_request.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -29,10 +30,10 @@ std::optional<FileCallers::Act> SteadyWriter::act(Instant now, const cfs::TreeVi
     ++in_flight_;
     const std::uint64_t ticket = first_ticket_ + writes_++;
     const auto request = std::make_shared<FileWish>();
-    request->name = "load" + std::to_string(node_ + 1);
+    request->name = totem::text("load{}", node_ + 1);
     const bool adds = adding_ > 0;
     if (adds) {
-        request->name += "_" + std::to_string(--adding_ / 2);
+        request->name += totem::text("_{}", --adding_ / 2);
     }
     const std::string path = "/" + request->name;
     if (const cfs::EntryRef file = tree.resolve(path)) {
@@ -57,8 +58,8 @@ FileCallers::Act SteadyWriter::next_step(const cfs::TreeView& tree, const FilePl
     ready_.pop_front();
     replace.step = replace.step == Step::kPut && !defers ? Step::kCreate : replace.step;
     const auto wish = std::make_shared<FileWish>();
-    wish->other_name = "load" + std::to_string(node_ + 1);
-    wish->name = wish->other_name + ".tmp." + std::to_string(replace.number);
+    wish->other_name = totem::text("load{}", node_ + 1);
+    wish->name = totem::text("{}.tmp.{}", wish->other_name, replace.number);
     wish->data = bytes_with(ticket, bytes_);
     wish->opened = {{cfs::kRootInode, place, ""}};
     wish->began = replace.began;

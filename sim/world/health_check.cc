@@ -12,6 +12,7 @@
 #include "sim/model/profile.h"
 #include "sim/trace/promise_record.h"
 #include "sim/world/true_problems.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -82,7 +83,7 @@ bool may_be_held_down(const Options& options, const health::Finding& finding) {
                                   Cause::kLastNetwork};
     return (options.networks.count > 1 || !options.lasting_cuts.empty()) &&
            options.duration - options.whole_at < kHoldDownMax &&
-           std::ranges::count(kOfPaths, finding.cause) != 0;
+           std::ranges::contains(kOfPaths, finding.cause);
 }
 
 // The causes that are not past, such as "cfsd_down 3, no_quorum 1".
@@ -114,7 +115,7 @@ std::optional<NodeId> unsafe_reboot(const health::Facts& facts, const SimNodes& 
         return std::nullopt;
     }
     const bool device_votes =
-        std::ranges::count(facts.nodes, health::Device::kVotes, &health::NodeFacts::device) != 0;
+        std::ranges::contains(facts.nodes, health::Device::kVotes, &health::NodeFacts::device);
     const std::uint32_t of_device = device_votes ? config.device_votes : 0;
     // A cfsd that has died counts until its leave is delivered.
     NodeMask working = 0;
@@ -243,8 +244,8 @@ void HealthCheck::check_entries(Instant now, NodeMask nodes) {
             violate(where, "D3", *wrong);
         } else if (const auto needed = unsafe_reboot(facts, *nodes_)) {
             violate(where, "D3",
-                    "it calls a reboot safe that ends all writing, of node " +
-                        std::to_string(totem::raw(*needed)));
+                    totem::text("it calls a reboot safe that ends all writing, of node {}",
+                                totem::raw(*needed)));
         }
     }
 }

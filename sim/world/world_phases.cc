@@ -8,6 +8,7 @@
 #include "sim/model/profile.h"
 #include "sim/model/quarantine_faults.h"
 #include "sim/world/world.h"
+#include "totem/core/text.h"
 
 namespace sim {
 
@@ -194,7 +195,7 @@ void World::check_churn() {
         if (recorder_.findings().applies("L6") && rings > kRingsAfterHeal) {
             recorder_.report({"liveness",
                               "L6",
-                              std::to_string(rings) + " rings installed after one heal",
+                              totem::text("{} rings installed after one heal", rings),
                               {now_, node, nodes_[node]->life()}});
         }
     }
@@ -222,12 +223,12 @@ void World::check_speed(std::uint32_t node, NodeMask members) {
     ++formed_.at(std::min(tenths, formed_.size() - 1));
     if (recorder_.findings().applies("L1") && took > bound) {
         using std::chrono::milliseconds;
-        recorder_.report({"liveness",
-                          "L1",
-                          "the ring of " + members_text(members) + " formed only " +
-                              std::to_string(took / milliseconds{1}) +
-                              " ms after the last fault reached it",
-                          {now_, node, nodes_[node]->life()}});
+        recorder_.report(
+            {"liveness",
+             "L1",
+             totem::text("the ring of {} formed only {} ms after the last fault reached it",
+                         members_text(members), took / milliseconds{1}),
+             {now_, node, nodes_[node]->life()}});
     }
 }
 
@@ -266,10 +267,11 @@ void World::check_services(std::uint32_t node, bool quiet) {
     const auto& stack = found.stack()->stack();
     for (std::uint32_t client = 0; quiet && client < found.clients(); ++client) {
         if (const auto open = found.client(client).open_sends(); open != 0) {
-            recorder_.report({"liveness", "E3b",
-                              std::to_string(open) + " messages of client " +
-                                  std::to_string(client) + " without a fate, long after the heal",
-                              where});
+            recorder_.report(
+                {"liveness", "E3b",
+                 totem::text("{} messages of client {} without a fate, long after the heal", open,
+                             client),
+                 where});
         }
     }
     if (quiet) {

@@ -232,7 +232,7 @@ ClientMessage CfgDoor::ringstatus(ConnectionId connection, FramePool& pool) cons
     reply.u32(24, static_cast<std::uint32_t>(count));
     for (std::size_t i = 0; i < count; ++i) {
         const std::string name =
-            std::to_string(static_cast<unsigned>(local[i].link)) + " " + local[i].text;
+            totem::text("{} {}", static_cast<unsigned>(local[i].link), local[i].text);
         std::vector<std::string> broken;
         for (const link::PathStatus& path : all) {
             if (path.link == local[i].link && is_broken(path) && service_.is_member(path.peer)) {
@@ -280,7 +280,7 @@ ClientMessage CfgDoor::knet_node_status(ConnectionId connection, NodeId node,
     reply.u32(24, 1).u32(28, raw(node)).u8(32, status->reachable ? 1 : 0);
     for (const KnetNodeStatus::Link& link : status->links) {
         // The loopback is link 0 even where the file has none.
-        if (std::ranges::count(local_addresses(), link.link, &group::NodeAddress::link) == 0) {
+        if (!std::ranges::contains(local_addresses(), link.link, &group::NodeAddress::link)) {
             continue;
         }
         const std::size_t at = 40 + static_cast<std::size_t>(link.link) * kNodeStatusLinkBytes;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "totem/config/problem.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -14,10 +15,10 @@ inline constexpr std::size_t kListedMax = 20;
 // Stands in the place of `first` and those after it, which are `count` in all.
 [[nodiscard]] inline Problem count_from(const Problem& first, std::size_t count) {
     return {first.stage, first.file, first.line,
-            std::to_string(count) + " more errors are not shown"};
+            totem::text("{} more errors are not shown", count)};
 }
 [[nodiscard]] inline Warning count_from(const Warning& first, std::size_t count) {
-    return {first.file, first.line, std::to_string(count) + " more warnings are not shown"};
+    return {first.file, first.line, totem::text("{} more warnings are not shown", count)};
 }
 
 // A single further entry stays, since a count would be no shorter.

@@ -8,6 +8,7 @@
 #include "totem/config/misplaced.h"
 #include "totem/config/networks.h"
 #include "totem/config/timers.h"
+#include "totem/core/text.h"
 #include "totem/core/types.h"
 
 namespace totem::config {
@@ -22,9 +23,9 @@ void check_nodes(const ClusterConfig& config, Report& report) {
     std::set<std::uint32_t> ids;
     for (const auto& node : config.nodes) {
         if (node.nodeid != 0 && !ids.insert(node.nodeid).second) {
-            const auto key = "nodelist.node." + std::to_string(node.pos) + ".nodeid";
+            const auto key = totem::text("nodelist.node.{}.nodeid", node.pos);
             wrong(report, config.line_of(key),
-                  "Nodeid " + std::to_string(node.nodeid) + " appears twice in corosync.conf");
+                  totem::text("Nodeid {} appears twice in corosync.conf", node.nodeid));
         }
     }
 }
@@ -33,8 +34,8 @@ void check_nodes(const ClusterConfig& config, Report& report) {
 void limit_nodes(ClusterConfig& config, Report& report) {
     if (config.nodes.size() > kProcessorsMax) {
         wrong(report, config.nodes.front().line,  // so that it precedes the errors of single nodes
-              std::to_string(config.nodes.size()) + " nodes are more than the " +
-                  std::to_string(kProcessorsMax) + " that a ring can have");
+              totem::text("{} nodes are more than the {} that a ring can have", config.nodes.size(),
+                          kProcessorsMax));
         config.nodes.resize(kProcessorsMax);
     }
 }
@@ -74,9 +75,9 @@ void take_members(ClusterConfig& config) {
         return;
     }
     for (const auto& interface : config.totem.interfaces) {
-        const auto path = "totem.interface." + std::to_string(interface.number) + ".member.";
+        const auto path = totem::text("totem.interface.{}.member.", interface.number);
         for (std::uint32_t pos = 0; pos < interface.members.size(); ++pos) {
-            const auto line = config.line_of(path + std::to_string(pos));
+            const auto line = config.line_of(totem::text("{}{}", path, pos));
             if (pos == config.nodes.size()) {
                 config.nodes.emplace_back().pos = pos;
                 config.nodes.back().line = line;

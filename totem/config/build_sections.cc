@@ -5,6 +5,7 @@
 
 #include "totem/config/build.h"
 #include "totem/config/schema.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -131,7 +132,7 @@ std::vector<RingAddress> ring_addresses(const FlatConfig& flat, const std::strin
 std::vector<NodeConfig> build_nodes(const FlatConfig& flat) {
     std::vector<NodeConfig> nodes;
     for (const auto& section : flat.nodes) {
-        const auto path = "nodelist.node." + std::to_string(section.number) + '.';
+        const auto path = totem::text("nodelist.node.{}.", section.number);
         NodeConfig node;
         node.pos = section.number;
         node.line = section.line;

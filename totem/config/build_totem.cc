@@ -6,6 +6,7 @@
 #include "totem/config/knet.h"
 #include "totem/config/schema.h"
 #include "totem/config/timers.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -98,7 +99,7 @@ void check_link_mode(const FlatConfig& flat, Report& report) {
 }
 
 InterfaceConfig build_interface(const FlatConfig& flat, const FlatConfig::Section& section) {
-    const auto path = "totem.interface." + std::to_string(section.number) + '.';
+    const auto path = totem::text("totem.interface.{}.", section.number);
     InterfaceConfig interface;
     interface.number = static_cast<std::uint8_t>(section.number);
     interface.line = section.line;
@@ -113,7 +114,7 @@ InterfaceConfig build_interface(const FlatConfig& flat, const FlatConfig::Sectio
     }
     interface.knet = build_knet_link(flat, section.number);
     for (std::uint32_t i = 0;; ++i) {
-        const auto* member = flat.find(path + "member." + std::to_string(i));
+        const auto* member = flat.find(totem::text("{}member.{}", path, i));
         if (member == nullptr) {
             return interface;
         }

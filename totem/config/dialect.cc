@@ -66,8 +66,7 @@ Traits find_traits(const FlatConfig& flat) {
     add_version_options(flat, traits);
     const auto any_interface = [&](const std::string& name, auto matches) {
         return std::ranges::any_of(flat.interfaces, [&](const auto& section) {
-            const auto* key =
-                flat.find("totem.interface." + std::to_string(section.number) + '.' + name);
+            const auto* key = flat.find(totem::text("totem.interface.{}.{}", section.number, name));
             return key != nullptr && matches(*key);
         });
     };
@@ -77,7 +76,7 @@ Traits find_traits(const FlatConfig& flat) {
         }
     }
     for (const auto& node : flat.nodes) {
-        const auto path = "nodelist.node." + std::to_string(node.number) + '.';
+        const auto path = totem::text("nodelist.node.{}.", node.number);
         traits.several_networks |= flat.has(path + "ring0_addr") && flat.has(path + "ring1_addr");
     }
     traits.no_nodelist = flat.nodes.empty() && !flat.interfaces.empty();

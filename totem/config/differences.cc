@@ -4,6 +4,8 @@
 #include <iterator>
 #include <map>
 
+#include "totem/core/text.h"
+
 namespace totem::config {
 
 namespace {
@@ -15,7 +17,7 @@ constexpr std::string_view kNodePrefix = "nodelist.node.";
 std::string subject_of(const NodeConfig& node) { return "node " + node_label(node); }
 
 std::string summary_of(const NodeConfig& node) {
-    std::string text = node.nodeid == 0 ? "" : "id " + std::to_string(node.nodeid);
+    std::string text = node.nodeid == 0 ? "" : totem::text("id {}", node.nodeid);
     for (const RingAddress& address : node.addresses) {
         text += (text.empty() ? "" : ", ") + address.text;
     }
@@ -23,7 +25,7 @@ std::string summary_of(const NodeConfig& node) {
 }
 
 void add_node_keys(const ClusterConfig& config, const NodeConfig& node, Settings& settings) {
-    const std::string prefix = std::string{kNodePrefix} + std::to_string(node.pos) + '.';
+    const std::string prefix = totem::text("{}{}.", kNodePrefix, node.pos);
     for (const Key& key : config.keys) {
         if (key.name.starts_with(prefix)) {
             settings[subject_of(node) + ": " + key.name.substr(prefix.size())] = key.text;

@@ -8,6 +8,7 @@
 
 #include "totem/config/encoding.h"
 #include "totem/config/schema.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -55,9 +56,9 @@ struct SectionSearch {
     std::string path_of(const Item& section, const std::string& parent) {
         std::string path = parent.empty() ? section.name : parent + '.' + section.name;
         if (path == kNodes) {
-            return path + '.' + std::to_string(nodes++);
+            return totem::text("{}.{}", path, nodes++);
         }
-        return path == kInterfaces ? path + '.' + std::to_string(network_of(section)) : path;
+        return path == kInterfaces ? totem::text("{}.{}", path, network_of(section)) : path;
     }
 };
 
@@ -169,7 +170,7 @@ void ConfigEditor::add_node(const std::vector<KeyValue>& keys) {
 }
 
 void ConfigEditor::remove_node(std::uint32_t position) {
-    remove_section(std::string{kNodes} + '.' + std::to_string(position));
+    remove_section(totem::text("{}.{}", kNodes, position));
 }
 
 std::uint64_t ConfigEditor::raise_version(std::uint64_t above) {

@@ -7,6 +7,7 @@
 #include "totem/config/cluster_config.h"
 #include "totem/config/dscp.h"
 #include "totem/config/schema.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -194,8 +195,8 @@ void Flattener::store(Key key) {
         return;
     }
     if (const auto* before = flat_.find(key.name)) {
-        report_.warning(key.line, "'" + key.name + "' is given again; line " +
-                                      std::to_string(before->line) + " has no effect");
+        report_.warning(key.line, totem::text("'{}' is given again; line {} has no effect",
+                                              key.name, before->line));
     }
     flat_.set(std::move(key));
 }
@@ -242,8 +243,8 @@ std::uint32_t Flattener::link_of(const Item& item) {
     }
     if (*number > kLinkMax) {
         report_.problem(Stage::kTotem, line->line,
-                        "interface ring number " + std::to_string(*number) +
-                            " is bigger than allowed maximum " + std::to_string(kLinkMax));
+                        totem::text("interface ring number {} is bigger than allowed maximum {}",
+                                    *number, kLinkMax));
     }
     return static_cast<std::uint32_t>(*number);
 }
@@ -251,7 +252,7 @@ std::uint32_t Flattener::link_of(const Item& item) {
 void Flattener::interface_section(const Item& item) {
     const auto link = link_of(item);
     flat_.interfaces.push_back({link, item.line});
-    const Place place{"totem.interface", "totem.interface." + std::to_string(link)};
+    const Place place{"totem.interface", totem::text("totem.interface.{}", link)};
     for (const Item& inner : item.items) {
         if (inner.section && inner.name == "member") {
             member_section(inner, link);
@@ -269,8 +270,7 @@ void Flattener::member_section(const Item& item, std::uint32_t link) {
             wrong(inner.line, "Only memberaddr is allowed in member section");
             continue;
         }
-        const auto name = "totem.interface." + std::to_string(link) + ".member." +
-                          std::to_string(members_[link]++);
+        const auto name = totem::text("totem.interface.{}.member.{}", link, members_[link]++);
         store({name, KeyType::kString, 0, inner.value, inner.line});
     }
 }
@@ -278,7 +278,7 @@ void Flattener::member_section(const Item& item, std::uint32_t link) {
 void Flattener::node_section(const Item& item) {
     const auto pos = static_cast<std::uint32_t>(flat_.nodes.size());
     flat_.nodes.push_back({pos, item.line});
-    const auto stored = "nodelist.node." + std::to_string(pos);
+    const auto stored = totem::text("nodelist.node.{}", pos);
     lines(item, {"nodelist.node", stored});
     for (const Item& inner : item.items) {
         if (inner.section) {

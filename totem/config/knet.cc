@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <limits>
 
+#include "totem/core/text.h"
+
 namespace totem::config {
 
 namespace {
@@ -47,7 +49,7 @@ void check_node_id(const ClusterConfig& config, const NodeConfig& node, Report& 
             "Knet requires an explicit nodeid to be specified for address '" + address + "'.");
     } else if (node.nodeid > std::numeric_limits<std::uint16_t>::max()) {
         report.problem(Stage::kTotem,
-                       config.line_of("nodelist.node." + std::to_string(node.pos) + ".nodeid"),
+                       config.line_of(totem::text("nodelist.node.{}.nodeid", node.pos)),
                        "Knet requires nodeid to be less than 65536 for address '" + address + "'.");
     }
 }
@@ -55,9 +57,8 @@ void check_node_id(const ClusterConfig& config, const NodeConfig& node, Report& 
 void check_limit(const ClusterConfig& config, const std::string& name, std::uint64_t most,
                  Report& report) {
     if (const Key* key = config.find(name); key != nullptr && key->number > most) {
-        report.problem(
-            Stage::kTotem, key->line,
-            name + ' ' + key->text + " is more than knet's limit of " + std::to_string(most));
+        report.problem(Stage::kTotem, key->line,
+                       totem::text("{} {} is more than knet's limit of {}", name, key->text, most));
     }
 }
 
@@ -98,7 +99,7 @@ KnetConfig build_knet(const FlatConfig& flat, Report& report) {
 }
 
 KnetLinkConfig build_knet_link(const FlatConfig& flat, std::uint32_t link) {
-    const std::string prefix = "totem.interface." + std::to_string(link) + ".knet_";
+    const std::string prefix = totem::text("totem.interface.{}.knet_", link);
     KnetLinkConfig options;
     options.priority = nonzero_or(flat, prefix + "link_priority", options.priority);
     options.ping_interval = nonzero_or(flat, prefix + "ping_interval", 0);
@@ -118,9 +119,8 @@ void check_knet(const ClusterConfig& config, Report& report) {
     check_limit(config, "totem.knet_pmtud_interval", 86400, report);
     check_limit(config, "totem.knet_mtu", 65535, report);
     for (const InterfaceConfig& interface : config.totem.interfaces) {
-        check_limit(config,
-                    "totem.interface." + std::to_string(interface.number) + ".knet_pong_count", 255,
-                    report);
+        check_limit(config, totem::text("totem.interface.{}.knet_pong_count", interface.number),
+                    255, report);
     }
 }
 
@@ -140,7 +140,7 @@ std::uint16_t default_knet_port(const TotemConfig& totem, std::uint8_t link) {
     const auto spaces = [link](const InterfaceConfig& one) {
         return one.broadcast && one.number <= link;
     };
-    const bool spaced = std::ranges::count(totem.interfaces, link, &InterfaceConfig::number) != 0 &&
+    const bool spaced = std::ranges::contains(totem.interfaces, link, &InterfaceConfig::number) &&
                         std::ranges::any_of(totem.interfaces, spaces);
     return static_cast<std::uint16_t>(kFirstPort + link * (spaced ? 2 : 1));
 }

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "totem/config/networks.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -165,12 +166,12 @@ std::vector<std::string> nodelist_to_add(const ClusterConfig& config, const Host
     for (const auto& interface : interfaces) {
         const auto subnet = IpAddress::parse(interface.bindnetaddr);
         const auto address = subnet ? local_address_in(facts, *subnet) : std::nullopt;
-        lines.push_back("        ring" + std::to_string(interface.number) +
-                        "_addr: " + (address ? address->to_string() : "ADDRESS"));
+        lines.push_back(totem::text("        ring{}_addr: {}", interface.number,
+                                    address ? address->to_string() : "ADDRESS"));
     }
     // Without a nodeid line the node keeps the id that corosync derived from its address.
     if (config.totem.nodeid != 0) {
-        lines.push_back("        nodeid: " + std::to_string(config.totem.nodeid));
+        lines.push_back(totem::text("        nodeid: {}", config.totem.nodeid));
     }
     lines.insert(lines.end(), {"    }", "}"});
     return lines;
@@ -183,8 +184,8 @@ LocalNode find_local_node(const ClusterConfig& config, const std::vector<Resolve
             matching(nodes, [&](const auto& node) { return node.id == options.local_node; });
         if (found.empty()) {
             report.problem(Stage::kTotem, 0,
-                           "node " + std::to_string(raw(options.local_node)) +
-                               ", given with --node, is not in the nodelist");
+                           totem::text("node {}, given with --node, is not in the nodelist",
+                                       raw(options.local_node)));
             return {std::nullopt, true};
         }
         return {found.front(), false};

@@ -5,12 +5,13 @@
 #include <string>
 
 #include "totem/config/schema.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
 namespace {
 
-std::string address_key(std::uint8_t network) { return "ring" + std::to_string(network) + "_addr"; }
+std::string address_key(std::uint8_t network) { return totem::text("ring{}_addr", network); }
 
 // The networks that have addresses in the nodelist.
 std::set<std::uint8_t> listed_networks(const ClusterConfig& config) {
@@ -45,8 +46,8 @@ void check_node(const ClusterConfig& config, const NodeConfig& node,
     for (const auto& address : node.addresses) {
         if (address.link > kLinkMax) {
             report.problem(Stage::kTotem, address.line,
-                           "interface ring number " + std::to_string(address.link) +
-                               " is bigger than allowed maximum " + std::to_string(kLinkMax));
+                           totem::text("interface ring number {} is bigger than allowed maximum {}",
+                                       address.link, kLinkMax));
         }
     }
     const std::uint8_t first = config.networks.empty() ? 0 : config.networks.front();
@@ -60,7 +61,7 @@ void check_node(const ClusterConfig& config, const NodeConfig& node,
             report.problem(Stage::kTotem, node.line,
                            "Not all nodes have the same number of links: this node has no " +
                                (config.nodes_are_members
-                                    ? "member section in interface " + std::to_string(network)
+                                    ? totem::text("member section in interface {}", network)
                                     : address_key(network)));
         }
     }
@@ -82,10 +83,10 @@ void check_mode(const ClusterConfig& config, std::size_t defined, Report& report
         return;
     }
     if (mode->text == "none" && defined > 1) {
-        report.warning(mode->line, "rrp_mode is none, so only network " +
-                                       std::to_string(config.networks.front()) + " of the " +
-                                       std::to_string(defined) +
-                                       " networks is used. Write 'rrp_mode: passive' to use all");
+        report.warning(mode->line,
+                       totem::text("rrp_mode is none, so only network {} of the {} networks is "
+                                   "used. Write 'rrp_mode: passive' to use all",
+                                   config.networks.front(), defined));
     } else if (mode->text == "active" && defined > 1) {
         report.problem(Stage::kTotem, mode->line,
                        "rrp_mode active is not supported: totemd sends each frame on one working "
@@ -98,10 +99,10 @@ void check_mode(const ClusterConfig& config, std::size_t defined, Report& report
 void check_priority(const ClusterConfig& config, const InterfaceConfig& interface, Report& report) {
     if (interface.knet.priority != KnetLinkConfig{}.priority && config.networks.size() == 1 &&
         config.totem.transport != Transport::kKnet && !config.totem.secauth) {
-        report.warning(config.line_of("totem.interface." + std::to_string(interface.number) +
-                                      ".knet_link_priority"),
-                       "knet_link_priority has no effect with one network, and corosync refuses it "
-                       "with this transport");
+        report.warning(
+            config.line_of(totem::text("totem.interface.{}.knet_link_priority", interface.number)),
+            "knet_link_priority has no effect with one network, and corosync refuses it "
+            "with this transport");
     }
 }
 
@@ -128,9 +129,9 @@ void check_networks(const ClusterConfig& config, Report& report) {
         check_priority(config, interface, report);
         if (!listed.empty() && interface.number <= kLinkMax &&
             !defined.contains(interface.number)) {
-            report.warning(interface.line, "interface " + std::to_string(interface.number) +
-                                               " is not used: no node has a " +
-                                               address_key(interface.number));
+            report.warning(interface.line,
+                           totem::text("interface {} is not used: no node has a {}",
+                                       interface.number, address_key(interface.number)));
         }
     }
 }

@@ -4,12 +4,14 @@
 #include <tuple>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace totem::config {
 
 namespace {
 
 std::string place(const std::string& file, std::uint32_t line) {
-    return line == 0 ? file : file + ':' + std::to_string(line);
+    return line == 0 ? file : totem::text("{}:{}", file, line);
 }
 
 // Values of a file end up in logs and terminals: no control character of theirs may.

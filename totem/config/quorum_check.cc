@@ -9,6 +9,7 @@
 
 #include "totem/config/device_check.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 #include "totem/core/votes.h"
 
 namespace totem::config {
@@ -117,8 +118,8 @@ bool Checker::all_have_one_vote() const {
 
 void Checker::check_votes() {
     const auto too_many = [](std::uint64_t votes) {
-        return std::to_string(votes) + " votes are more than the " + std::to_string(kVotesMax) +
-               " that a cluster can have";
+        return totem::text("{} votes are more than the {} that a cluster can have", votes,
+                           kVotesMax);
     };
     if (all_votes(config_) > kVotesMax) {
         report_.problem(Stage::kService,
@@ -138,9 +139,9 @@ void Checker::check_expected_votes() {
     }
     const std::uint64_t expected = *quorum_.expected_votes;
     const std::uint64_t votes = all_votes(config_);
-    const std::string both = std::to_string(expected) + " votes are expected, and the nodes " +
-                             (quorum_.device.model.empty() ? "" : "and their device ") + "have " +
-                             std::to_string(votes);
+    const std::string both =
+        totem::text("{} votes are expected, and the nodes {}have {}", expected,
+                    quorum_.device.model.empty() ? "" : "and their device ", votes);
     if (expected < votes) {
         doubt("expected_votes",
               both + ": two partitions that start separately can both be quorate");
@@ -153,9 +154,9 @@ void Checker::check_expected_votes() {
 void Checker::check_two_node() {
     if (quorum_.device.model.empty() && quorum_.two_node && !quorum_.wait_for_all &&
         expected_votes(config_) > 2) {
-        doubt("two_node", "two_node is for two votes, but " +
-                              std::to_string(expected_votes(config_)) +
-                              " are expected: its only effect is to switch wait_for_all on");
+        doubt("two_node", totem::text("two_node is for two votes, but {} are expected: its only "
+                                      "effect is to switch wait_for_all on",
+                                      expected_votes(config_)));
     }
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "totem/config/networks.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -115,7 +116,7 @@ void put_back_interface(const ClusterConfig& running, std::uint8_t number, Clust
     const auto* old = find_interface(running, number);
     InterfaceConfig kept = old != nullptr ? *old : InterfaceConfig{};
     kept.number = number;
-    const auto* bind = next.find("totem.interface." + std::to_string(number) + ".bindnetaddr");
+    const auto* bind = next.find(totem::text("totem.interface.{}.bindnetaddr", number));
     kept.bindnetaddr = bind != nullptr ? bind->text : "";
     const auto* wanted = find_interface(next, number);
     kept.knet = wanted != nullptr ? wanted->knet : KnetLinkConfig{};
@@ -148,7 +149,7 @@ ClusterConfig put_back(const ClusterConfig& running, const ClusterConfig& wanted
         if (std::ranges::find(next.networks, number) == next.networks.end()) {
             continue;
         }
-        const auto path = "totem.interface." + std::to_string(number) + '.';
+        const auto path = totem::text("totem.interface.{}.", number);
         if (running.networks.size() == 1 && next.networks.size() == 1) {
             fix(path + "bindnetaddr");
         }
@@ -189,10 +190,10 @@ StayingNode compare(const ResolvedConfig& running, const ResolvedNode& old,
         if (from.without_scope() == to.without_scope()) {
             node.unchanged.set(number);
         } else {
-            node.moves.push_back("new config has different address for link " +
-                                 std::to_string(number) + " (addr changed from " +
-                                 from.to_string() + " to " + to.to_string() +
-                                 "). Internal value was NOT changed.");
+            node.moves.push_back(
+                totem::text("new config has different address for link {} (addr changed from {} to "
+                            "{}). Internal value was NOT changed.",
+                            number, from.to_string(), to.to_string()));
         }
     }
     return node;
@@ -256,9 +257,9 @@ bool share_address(const ResolvedConfig& running, const ResolvedNode& old,
 std::vector<std::string> address_errors(const ResolvedConfig& running, const ResolvedConfig& next) {
     auto errors = lost_connection(staying_nodes(running, next));
     if (running.self != next.self) {
-        errors.push_back("the id of this node cannot be changed at run-time (from " +
-                         std::to_string(raw(running.self)) + " to " +
-                         std::to_string(raw(next.self)) + ')');
+        errors.push_back(
+            totem::text("the id of this node cannot be changed at run-time (from {} to {})",
+                        raw(running.self), raw(next.self)));
     }
     return errors;
 }
@@ -290,9 +291,9 @@ std::vector<std::string> renumbered_members(const ResolvedConfig& running,
             next.nodes, [&](const auto& node) { return share_address(running, old, next, node); });
         const bool runs = std::ranges::find(members, old.id) != members.end();
         if (now != next.nodes.end() && now->id != old.id && runs) {
-            errors.push_back("the id of node " + std::to_string(raw(old.id)) + " (" +
-                             old.address.to_string() + ") cannot be changed to " +
-                             std::to_string(raw(now->id)) + " while that node is running");
+            errors.push_back(totem::text(
+                "the id of node {} ({}) cannot be changed to {} while that node is running",
+                raw(old.id), old.address.to_string(), raw(now->id)));
         }
     }
     return errors;

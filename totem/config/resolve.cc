@@ -13,6 +13,7 @@
 #include "totem/config/resolve_link.h"
 #include "totem/config/runtime_keys.h"
 #include "totem/config/schema.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -159,9 +160,8 @@ void Resolver::families(std::size_t network) {
         const auto& address = one.addresses[network];
         if (address.family != first.family) {
             wrong(config_.nodes[one.pos].line,
-                  "Nodes for link " + std::to_string(config_.networks[network]) +
-                      " have different IP families (compared " + address.to_string() + " with " +
-                      first.to_string() + ')');
+                  totem::text("Nodes for link {} have different IP families (compared {} with {})",
+                              config_.networks[network], address.to_string(), first.to_string()));
             return;
         }
     }
@@ -208,12 +208,11 @@ void Resolver::ids() {
     std::set<NodeId> ids;
     std::set<IpAddress> addresses;
     for (const auto& one : out_.nodes) {
-        const auto id_line =
-            config_.line_of("nodelist.node." + std::to_string(one.pos) + ".nodeid");
+        const auto id_line = config_.line_of(totem::text("nodelist.node.{}.nodeid", one.pos));
         if (addresses.insert(one.address).second && one.id != kNoNode &&
             !ids.insert(one.id).second) {
             wrong(id_line != 0 ? id_line : config_.nodes[one.pos].line,
-                  "Nodeid " + std::to_string(raw(one.id)) + " appears twice in corosync.conf");
+                  totem::text("Nodeid {} appears twice in corosync.conf", raw(one.id)));
         }
     }
 }
@@ -229,9 +228,8 @@ void Resolver::frame_size() {
     const std::size_t most = knet ? kKnetFrameMax : kNetmtuMax;
     const std::size_t netmtu = config_.totem.netmtu;
     if (netmtu < spent + kFrameDataMin || netmtu > most) {
-        wrong(config_.line_of("totem.netmtu"),
-              "netmtu " + std::to_string(netmtu) + " is not between " +
-                  std::to_string(spent + kFrameDataMin) + " and " + std::to_string(most));
+        wrong(config_.line_of("totem.netmtu"), totem::text("netmtu {} is not between {} and {}",
+                                                           netmtu, spent + kFrameDataMin, most));
         return;
     }
     const std::size_t frame =
@@ -255,9 +253,8 @@ void Resolver::users() {
                         "The '" + entry.text + "' " + what + ", please read the documentation."});
             continue;
         }
-        uidgid_.push_back(
-            {std::string{"uidgid.config."} + (entry.group ? "gid." : "uid.") + std::to_string(*id),
-             KeyType::kU8, 1, "1", entry.line});
+        uidgid_.push_back({totem::text("uidgid.config.{}{}", entry.group ? "gid." : "uid.", *id),
+                           KeyType::kU8, 1, "1", entry.line});
     }
 }
 

@@ -9,6 +9,7 @@
 #include "totem/config/local_node.h"
 #include "totem/config/networks.h"
 #include "totem/config/schema.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -44,9 +45,9 @@ class LinkResolver {
     [[nodiscard]] std::uint32_t index_of_zone(std::string_view zone);
     void set_scopes();
 
-    [[nodiscard]] std::string name() const { return "interface " + std::to_string(number_); }
+    [[nodiscard]] std::string name() const { return totem::text("interface {}", number_); }
     [[nodiscard]] std::uint32_t line_of(const std::string& key) const {
-        return config_.line_of("totem.interface." + std::to_string(number_) + '.' + key);
+        return config_.line_of(totem::text("totem.interface.{}.{}", number_, key));
     }
     [[nodiscard]] std::uint32_t local_line() const {
         return listed_ != nullptr ? listed_->line : line_of("bindnetaddr");
@@ -88,10 +89,10 @@ void LinkResolver::local_from_bindnetaddr() {
     if (const auto found = local_address_in(facts_, *bind)) {
         link_.local = *found;
     } else if (bind->is_host()) {
-        report_.warning(local_line(), "this host has no address in the subnet of " +
-                                          interface_.bindnetaddr + ", so network " +
-                                          std::to_string(number_) +
-                                          " stays down. Add the address, then reload");
+        report_.warning(local_line(),
+                        totem::text("this host has no address in the subnet of {}, so network {} "
+                                    "stays down. Add the address, then reload",
+                                    interface_.bindnetaddr, number_));
     } else {
         wrong(local_line(), "bindnetaddr " + interface_.bindnetaddr + " names no subnet");
     }
@@ -102,9 +103,9 @@ void LinkResolver::check_listed_address() {
     const auto is_local = [&](const IpAddress& one) { return is_local_address(facts_, one); };
     if (!is_local(link_.local) &&
         std::ranges::any_of(resolved_.nodes[resolved_.local_index].addresses, is_local)) {
-        report_.warning(local_line(), "no interface of this host has the address " +
-                                          link_.local.to_string() + ", so network " +
-                                          std::to_string(number_) + " is down until it appears");
+        report_.warning(local_line(), totem::text("no interface of this host has the address {}, "
+                                                  "so network {} is down until it appears",
+                                                  link_.local.to_string(), number_));
     }
     if (interface_.bindnetaddr.empty() || config_.nodes_are_members) {
         return;
@@ -247,8 +248,8 @@ void check_distinct(const ClusterConfig& config, const ResolvedLink& a, const Re
     }
     const auto* section = find_interface(config, static_cast<std::uint8_t>(b.number));
     const std::uint32_t line = section != nullptr ? section->line : 0;
-    const auto both = "networks " + std::to_string(static_cast<unsigned>(a.number)) + " and " +
-                      std::to_string(static_cast<unsigned>(b.number));
+    const auto both = totem::text("networks {} and {}", static_cast<unsigned>(a.number),
+                                  static_cast<unsigned>(b.number));
     if ((a.multicast && a.multicast == b.multicast) || (a.broadcast && b.broadcast)) {
         report.problem(Stage::kTotem, line,
                        "Interfaces multicast address/port pair must differ: give " + both +

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace totem::config {
 
 namespace {
@@ -41,7 +43,7 @@ void add_knet(const KnetConfig& knet, Keys& keys) {
 }
 
 void add_link(const ResolvedConfig& resolved, const ResolvedLink& link, Keys& keys) {
-    const auto path = "interface." + std::to_string(static_cast<unsigned>(link.number)) + '.';
+    const auto path = totem::text("interface.{}.", static_cast<unsigned>(link.number));
     keys.text("totem." + path + "bindnetaddr", link.local.to_string());
     if (resolved.transport == Transport::kUdp) {
         keys.number("totem." + path + "mcastport", KeyType::kU16, link.port);
@@ -88,7 +90,7 @@ std::vector<Key> runtime_keys(const ClusterConfig& config, const ResolvedConfig&
         keys.number("nodelist.local_node_pos", KeyType::kU32,
                     resolved.nodes[resolved.local_index].pos);
         for (const ResolvedNode& node : resolved.nodes) {
-            const std::string name = "nodelist.node." + std::to_string(node.pos) + ".nodeid";
+            const std::string name = totem::text("nodelist.node.{}.nodeid", node.pos);
             if (config.find(name) == nullptr) {
                 keys.number(name, KeyType::kU32, raw(node.id));  // corosync-cfgtool needs it
             }

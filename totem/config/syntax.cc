@@ -5,6 +5,7 @@
 
 #include "totem/config/abridge.h"
 #include "totem/config/encoding.h"
+#include "totem/core/text.h"
 
 namespace totem::config {
 
@@ -63,7 +64,7 @@ void Reader::wrong(std::string_view text) {
 
 bool Reader::count_item() {
     if (++items_ == kItemsMax + 1) {
-        wrong("a file may have at most " + std::to_string(kItemsMax) + " keys and sections");
+        wrong(totem::text("a file may have at most {} keys and sections", kItemsMax));
     }
     return items_ <= kItemsMax;
 }

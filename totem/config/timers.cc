@@ -6,6 +6,8 @@
 #include <limits>
 #include <string>
 
+#include "totem/core/text.h"
+
 namespace totem::config {
 
 namespace {
@@ -33,7 +35,7 @@ std::uint32_t given_or(std::uint32_t given, std::uint64_t otherwise) {
     return given != 0 ? given : narrow(otherwise);
 }
 
-std::string milliseconds(std::uint64_t value) { return '(' + std::to_string(value) + " ms)"; }
+std::string milliseconds(std::uint64_t value) { return totem::text("({} ms)", value); }
 
 struct Minimum {
     std::string_view key;   // whose line to name
@@ -107,14 +109,15 @@ void Checker::others() {
                                '.');
     }
     if (timers_.token_warning > 100) {
-        wrong("token_warning", "The token warning parameter (" +
-                                   std::to_string(timers_.token_warning) +
-                                   "%) must be between 0 (disabled) and 100.");
+        wrong("token_warning",
+              totem::text("The token warning parameter ({}%) must be between 0 (disabled) and 100.",
+                          timers_.token_warning));
     }
     if (timers_.window_size > kWindowMax) {
-        wrong("window_size", "The window size parameter (" + std::to_string(timers_.window_size) +
-                                 " messages) may not be greater than (" +
-                                 std::to_string(kWindowMax) + " messages).");
+        wrong("window_size",
+              totem::text(
+                  "The window size parameter ({} messages) may not be greater than ({} messages).",
+                  timers_.window_size, kWindowMax));
     }
 }
 
@@ -123,7 +126,7 @@ void Checker::others() {
 std::size_t nodes_for_token(const ClusterConfig& config) {
     const auto only_address = [&config](const NodeConfig& node) {
         const auto of_node = [&node](const Key& key) {
-            return key.name.starts_with("nodelist.node." + std::to_string(node.pos) + '.');
+            return key.name.starts_with(totem::text("nodelist.node.{}.", node.pos));
         };
         return node.nodeid == 0 && node.name.empty() &&
                std::ranges::count_if(config.keys, of_node) == 1;

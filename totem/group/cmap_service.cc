@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 #include "totem/group/struct_io.h"
 
 namespace totem::group {
@@ -30,7 +31,7 @@ constexpr std::chrono::milliseconds kRetry{50};
 enum Tracked : std::uint64_t { kVersion = 1, kForceGather = 2 };
 
 std::string member_key(NodeId node, std::string_view what) {
-    return "runtime.members." + std::to_string(raw(node)) + "." + std::string(what);
+    return totem::text("runtime.members.{}.{}", raw(node), what);
 }
 
 std::size_t padded(std::size_t size) { return (size + 7) / 8 * 8; }
@@ -57,8 +58,7 @@ std::string CmapService::address_text(NodeId node) const {
     std::string text;
     if (const NodeFacts* known = facts_.find(node); known != nullptr) {
         for (const NodeAddress& address : known->addresses) {
-            text += "r(" + std::to_string(static_cast<unsigned>(address.link)) + ") ip(" +
-                    address.text + ") ";
+            text += totem::text("r({}) ip({}) ", static_cast<unsigned>(address.link), address.text);
         }
     }
     return text;

@@ -5,6 +5,7 @@
 #include <sys/uio.h>
 #include <utility>
 
+#include "totem/core/text.h"
 #include "totem/ipc/clients_thread.h"
 #include "totem/ipc/deferred_wakeup.h"
 #include "totem/ipc/event_batch.h"
@@ -120,9 +121,8 @@ void ClientsThread::deliver(Connection& connection, group::ClientMessage&& messa
     if (!backlog.push(std::move(message), free)) {
         // NOLINTNEXTLINE(bugprone-use-after-move): refused, so untouched
         give_back(std::move(message.body));
-        doom(connection, "does not read: disconnected with " +
-                             std::to_string(connection.events.size() + connection.replies.size()) +
-                             " messages unread");
+        doom(connection, totem::text("does not read: disconnected with {} messages unread",
+                                     connection.events.size() + connection.replies.size()));
         return;
     }
     give_back(std::move(free));
@@ -189,9 +189,9 @@ void ClientsThread::doom_furthest_behind() {
         }
     }
     if (furthest != nullptr) {
-        doom(*furthest, "does not read, and too much is kept for all clients: disconnected with " +
-                            std::to_string(furthest->events.size() + furthest->replies.size()) +
-                            " messages unread");
+        doom(*furthest, totem::text("does not read, and too much is kept for all clients: "
+                                    "disconnected with {} messages unread",
+                                    furthest->events.size() + furthest->replies.size()));
         // At once: what is still counted when the next message comes would cost others their place.
         forget_unread(*furthest);
     }

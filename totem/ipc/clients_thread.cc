@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "totem/core/text.h"
 #include "totem/ipc/descriptors.h"
 #include "totem/ipc/lost_memory.h"
 
@@ -102,7 +103,7 @@ bool room_for_buffers(std::uint64_t buffer_bytes) {
 
 std::string process_name(std::uint32_t pid) {
     std::string name;
-    std::ifstream comm("/proc/" + std::to_string(pid) + "/comm");
+    std::ifstream comm(totem::text("/proc/{}/comm", pid));
     std::getline(comm, name);
     return name.empty() ? "?" : name;
 }
@@ -276,8 +277,7 @@ std::int32_t ClientsThread::accept(qb_ipcs_connection_t* handle, std::uint32_t u
     if (code != 0) {
         const std::string line =
             denied_.line(std::chrono::steady_clock::now(), uid,
-                         "Denied connection attempt from " + std::to_string(uid) + ":" +
-                             std::to_string(gid) + why);
+                         totem::text("Denied connection attempt from {}:{}{}", uid, gid, why));
         if (!line.empty()) {
             options_.log(LogLevel::kError, "MAIN", line);
         }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "totem/core/text.h"
 #include "totem/ipc/clients_thread.h"
 #include "totem/ipc/lost_memory.h"
 
@@ -22,8 +23,8 @@ bool ClientsThread::tell_of(const Connection& connection, LineLimit& limit, LogL
                             const std::string& what) {
     const std::string line =
         limit.line(Clock::now(), connection.pid,
-                   "client " + connection.process + " (pid " + std::to_string(connection.pid) +
-                       ") of " + connection.door->name + " " + what);
+                   totem::text("client {} (pid {}) of {} {}", connection.process, connection.pid,
+                               connection.door->name, what));
     if (!line.empty()) {
         options_.log(level, "QB", line);
     }
@@ -82,10 +83,10 @@ void ClientsThread::watch_reader(Connection& connection, Clock::time_point now) 
     if (!reader.behind && falls_behind(connection, now)) {
         reader.behind = true;
         const std::uint64_t unread = in_ring + connection.events.size();
-        reader.named = tell_of(connection, named_, LogLevel::kWarning,
-                               "does not keep up: " + std::to_string(unread) + " events unread, " +
-                                   std::to_string(connection.events.bytes() / 1024) +
-                                   " KiB kept beyond its buffer");
+        reader.named =
+            tell_of(connection, named_, LogLevel::kWarning,
+                    totem::text("does not keep up: {} events unread, {} KiB kept beyond its buffer",
+                                unread, connection.events.bytes() / 1024));
     }
 }
 

@@ -10,6 +10,8 @@
 #include <string_view>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace totem::ipc {
 
 class LineLimit {
@@ -35,7 +37,7 @@ class LineLimit {
     [[nodiscard]] std::string line(std::string_view text) {
         std::string line(text);
         if (const std::uint64_t silent = std::exchange(silent_, 0); silent > 0) {
-            line += " (" + std::to_string(silent) + " more of the kind were not logged)";
+            line += totem::text(" ({} more of the kind were not logged)", silent);
         }
         return line;
     }

@@ -8,6 +8,7 @@
 
 #include "totem/core/check.h"
 #include "totem/core/copy_bytes.h"
+#include "totem/core/text.h"
 #include "totem/net/packet_seal.h"
 #include "totem/net/unsigned_bytes.h"
 
@@ -49,9 +50,8 @@ Result<KnetCipher> KnetCipher::make(const KnetCrypto& crypto) {
     }
     if (const std::size_t size = crypto.key->bytes().size();
         size < kKeyFileBytesMin || size > kKeyFileBytesMax) {
-        return std::unexpected{"The key has " + std::to_string(size) + " bytes, and knet needs " +
-                               std::to_string(kKeyFileBytesMin) + " to " +
-                               std::to_string(kKeyFileBytesMax)};
+        return std::unexpected{totem::text("The key has {} bytes, and knet needs {} to {}", size,
+                                           kKeyFileBytesMin, kKeyFileBytesMax)};
     }
     if (!cipher.load_hash(crypto) || (crypto.cipher != "none" && !cipher.load_cipher(crypto))) {
         return std::unexpected{"OpenSSL cannot use crypto_cipher " + crypto.cipher +

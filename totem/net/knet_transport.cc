@@ -7,6 +7,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 #include "totem/net/udp_socket.h"
 
 namespace totem::net {
@@ -84,9 +85,9 @@ std::optional<LinkError> KnetTransport::configure(Settings settings, LinkListene
     const int level = compression_.use(config.compression, settings.compression_level);
     if (level != settings.compression_level) {
         log_({KnetLogLine::Level::kWarning, false,
-              "compress: knet_compression_level " + std::to_string(settings.compression_level) +
-                  " compresses nothing with this model, so its default " + std::to_string(level) +
-                  " is used"});
+              totem::text("compress: knet_compression_level {} compresses nothing with this model, "
+                          "so its default {} is used",
+                          settings.compression_level, level)});
     }
     if (port_) {
         config.incarnation = port_->config().incarnation;
@@ -257,10 +258,10 @@ Framing::Opened KnetTransport::open(const Source& source, std::span<const std::b
 
 void KnetTransport::refuse(const Source& source, std::span<const std::byte> datagram) {
     log_({KnetLogLine::Level::kError, true,
-          std::string(sends_->is_clear() ? "rx: Packet rejected from "
-                                         : "rx: Unable to decrypt packet from ") +
-              source.address.without_scope().to_string() + ':' + std::to_string(source.port) +
-              " (size " + std::to_string(datagram.size()) + ")!"});
+          totem::text("{}{}:{} (size {})!",
+                      sends_->is_clear() ? "rx: Packet rejected from "
+                                         : "rx: Unable to decrypt packet from ",
+                      source.address.without_scope().to_string(), source.port, datagram.size())});
     // A frame of udp or udpu says nothing about keys.
     if (source.node == kNoNode || Claim::of(datagram).kind != Claim::Kind::kNone ||
         PacketSeal::claimed_sender(datagram) == source.node) {

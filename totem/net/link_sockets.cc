@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "totem/core/text.h"
 #include "totem/net/interface_watch.h"
 
 namespace totem::net {
@@ -79,14 +80,13 @@ std::optional<LinkError> LinkSockets::bind(FileDescriptor& socket, const IpAddre
         return std::nullopt;
     }
     const SocketError& failed = opened.error();
-    return error("cannot open UDP socket " + text_with_zone(address) + " port " +
-                     std::to_string(port) + ": " + failed.call + ": " +
-                     std::generic_category().message(failed.code),
+    return error(totem::text("cannot open UDP socket {} port {}: {}: {}", text_with_zone(address),
+                             port, failed.call, std::generic_category().message(failed.code)),
                  failed.code);
 }
 
 LinkError LinkSockets::error(const std::string& text, int code) const {
-    return {"link " + std::to_string(static_cast<unsigned>(link_)) + ": " + text, code};
+    return {totem::text("link {}: {}", static_cast<unsigned>(link_), text), code};
 }
 
 std::optional<MulticastSockets> LinkSockets::multicast_sockets() const {

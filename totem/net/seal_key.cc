@@ -92,7 +92,7 @@ std::string access_text(const struct stat& status) {
 
 std::string foreign_owner(const std::string& path, const struct stat& status) {
     if (status.st_uid != 0 && status.st_uid != ::geteuid()) {
-        return "belongs to user " + std::to_string(status.st_uid) + ". Run: chown root " + path;
+        return totem::text("belongs to user {}. Run: chown root {}", status.st_uid, path);
     }
     return {};
 }
@@ -165,13 +165,13 @@ Result<SecretBytes, KeyError> load_key_file(const std::string& path) {
                                         std::strerror(errno)}};  // NOLINT(concurrency-mt-unsafe)
     }
     if (size < kKeyFileBytesMin) {
-        return std::unexpected{KeyError{"Could only read " + std::to_string(size * 8) +
-                                        " bits of minimum " + std::to_string(kKeyFileBytesMin * 8) +
-                                        " bits from " + path + "."}};
+        return std::unexpected{
+            KeyError{totem::text("Could only read {} bits of minimum {} bits from {}.", size * 8,
+                                 kKeyFileBytesMin * 8, path)}};
     }
     if (size > kKeyFileBytesMax) {
-        return std::unexpected{KeyError{"Key file " + path + " is longer than the maximum of " +
-                                        std::to_string(kKeyFileBytesMax * 8) + " bits."}};
+        return std::unexpected{KeyError{totem::text(
+            "Key file {} is longer than the maximum of {} bits.", path, kKeyFileBytesMax * 8)}};
     }
     SecretBytes material(size);
     std::ranges::copy(whole.bytes().first(size), material.bytes().begin());

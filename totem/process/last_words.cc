@@ -7,10 +7,10 @@
 #include <cstdlib>
 #include <cstring>
 #include <exception>
-#include <format>
 #include <utility>
 
 #include "totem/core/check.h"
+#include "totem/core/text.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/process.h"
 
@@ -46,7 +46,7 @@ void say_last(int signal, Reason reason) {
 
 void on_failed_check(const CheckFailure& failure) {
     say_last(SIGABRT, [&failure] {
-        return std::format("{} is false at {}:{}", failure.expression, failure.file, failure.line);
+        return totem::text("{} is false at {}:{}", failure.expression, failure.file, failure.line);
     });
 }
 
@@ -56,7 +56,7 @@ std::string reason_to_terminate() {
             std::rethrow_exception(thrown);
         }
     } catch (const std::exception& error) {
-        return std::format("uncaught exception: {}", error.what());
+        return totem::text("uncaught exception: {}", error.what());
     } catch (...) {
         return "uncaught exception of an unknown type";
     }
@@ -78,7 +78,7 @@ void leave_faults_alone() {
 void on_fault(int signal) {
     leave_faults_alone();
     say_last(signal, [signal] {
-        return std::format("killed by signal {} ({})", signal, ::sigdescr_np(signal));
+        return totem::text("killed by signal {} ({})", signal, ::sigdescr_np(signal));
     });
     ::raise(signal);  // comes where the fault was, once this has returned
 }

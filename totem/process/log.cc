@@ -66,13 +66,12 @@ bool stderr_is_journal() {
     const char* stream = std::getenv("JOURNAL_STREAM");
     struct stat status {};
     return stream != nullptr && ::fstat(STDERR_FILENO, &status) == 0 &&
-           std::to_string(status.st_dev) + ':' + std::to_string(status.st_ino) == stream;
+           totem::text("{}:{}", status.st_dev, status.st_ino) == stream;
 }
 
 std::string cannot_open(const std::string& path, int code) {
-    return "Can't open logfile '" + path +
-           "' for reason: " + std::generic_category().message(code) + " (" + std::to_string(code) +
-           ").";
+    return totem::text("Can't open logfile '{}' for reason: {} ({}).", path,
+                       std::generic_category().message(code), code);
 }
 
 // 0, or why opening it to write would fail; nothing is made.
@@ -116,18 +115,17 @@ class LogFile {
         const std::chrono::duration<double> took = std::chrono::steady_clock::now() - before;
         if (code != 0) {
             const bool first = lost_++ == 0;
-            return first ? "Can't write to logfile '" + path_ +
-                               "': " + std::generic_category().message(code) + " (" +
-                               std::to_string(code) + ")"
+            return first ? totem::text("Can't write to logfile '{}': {} ({})", path_,
+                                       std::generic_category().message(code), code)
                          : std::string();
         }
         if (lost_ > 0) {
-            return "Logfile '" + path_ +
-                   "' is written again; lines lost: " + std::to_string(std::exchange(lost_, 0));
+            return totem::text("Logfile '{}' is written again; lines lost: {}", path_,
+                               std::exchange(lost_, 0));
         }
         constexpr double kSlowSeconds = 1;
-        return took.count() >= kSlowSeconds ? "Writing to logfile '" + path_ + "' took " +
-                                                  std::to_string(std::lround(took.count())) + " s"
+        return took.count() >= kSlowSeconds ? totem::text("Writing to logfile '{}' took {} s",
+                                                          path_, std::lround(took.count()))
                                             : std::string();
     }
 
@@ -273,8 +271,8 @@ class Log::Sink : public spdlog::sinks::base_sink<std::mutex> {
         }
         told_ += lost;
         put(when, Severity::kWarning, "MAIN",
-            std::to_string(lost) +
-                " log lines were lost: they came faster than they could be written");
+            totem::text("{} log lines were lost: they came faster than they could be written",
+                        lost));
     }
 
     void put(std::chrono::system_clock::time_point when, Severity severity,
@@ -310,7 +308,7 @@ class Log::Sink : public spdlog::sinks::base_sink<std::mutex> {
     }
     void to_stderr(Severity severity, const std::string& line) const {
         const std::string shown =
-            journal_ ? '<' + std::to_string(syslog_level(severity)) + '>' + bare(line) : line;
+            journal_ ? totem::text("<{}>{}", syslog_level(severity), bare(line)) : line;
         static_cast<void>(!::write(STDERR_FILENO, shown.data(), shown.size()));
     }
     // Where else lines go, and to the file itself once it can be written again.

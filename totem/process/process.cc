@@ -8,7 +8,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <fcntl.h>
-#include <format>
 #include <link.h>
 #include <pthread.h>
 #include <sched.h>
@@ -23,12 +22,14 @@
 #include <unistd.h>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace totem::process {
 
 namespace {
 
 std::string reason(int code) {
-    return std::format("{} ({})", std::generic_category().message(code), code);
+    return totem::text("{} ({})", std::generic_category().message(code), code);
 }
 
 // `fd` is open on the file that has this name now.
@@ -82,7 +83,7 @@ Result<PidFile, PidFileProblem> PidFile::acquire(const std::string& path) {
         if (!is_at(fd, path)) {
             continue;
         }
-        const std::string text = std::format("{}\n", ::getpid());
+        const std::string text = totem::text("{}\n", ::getpid());
         if (::ftruncate(fd, 0) != 0 ||
             ::write(fd, text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
             return std::unexpected{PidFileProblem{Kind::kWrite, reason(errno)}};
@@ -181,7 +182,7 @@ std::string set_scheduling(const Scheduling& wish) {
             "running with normal scheduling, as configured (system.sched_rr: no)";
         return !wish.nice || ::setpriority(PRIO_PROCESS, 0, *wish.nice) == 0
                    ? text
-                   : std::format("{}. Could not set priority {}: {}", text, *wish.nice,
+                   : totem::text("{}. Could not set priority {}: {}", text, *wish.nice,
                                  reason(errno));
     }
     const int least = ::sched_get_priority_min(SCHED_RR);
@@ -191,12 +192,12 @@ std::string set_scheduling(const Scheduling& wish) {
     param.sched_priority = std::clamp(param.sched_priority - wish.below, least, most);
     if (::sched_setscheduler(0, SCHED_RR | (wish.inherited ? 0 : SCHED_RESET_ON_FORK), &param) ==
         0) {
-        return std::format("running with SCHED_RR priority {}", param.sched_priority);
+        return totem::text("running with SCHED_RR priority {}", param.sched_priority);
     }
     const int code = errno;
     constexpr int kHighest = -20;
     const bool nice = ::setpriority(PRIO_PROCESS, 0, kHighest) == 0;
-    return std::format("Could not set SCHED_RR at priority {}: {}; running with {} scheduling",
+    return totem::text("Could not set SCHED_RR at priority {}: {}; running with {} scheduling",
                        param.sched_priority, reason(code),
                        nice ? "the highest priority of normal" : "normal");
 }

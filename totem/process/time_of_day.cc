@@ -1,7 +1,8 @@
 #include "totem/process/time_of_day.h"
 
 #include <ctime>
-#include <format>
+
+#include "totem/core/text.h"
 
 namespace totem::process {
 
@@ -11,7 +12,7 @@ std::string date_and_time(std::chrono::system_clock::time_point when) {
     const std::time_t time = seconds.count();
     std::tm local{};
     ::localtime_r(&time, &local);
-    return std::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", local.tm_year + 1900,
+    return totem::text("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", local.tm_year + 1900,
                        local.tm_mon + 1, local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec,
                        (ms - seconds).count());
 }

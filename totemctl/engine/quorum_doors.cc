@@ -5,6 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace totemctl {
 
 namespace {
@@ -21,7 +23,7 @@ void read_map(const Map& map, View& view) {
     std::uint32_t sum = 0;
     const auto positions = map.node_positions();
     for (const std::uint32_t position : positions) {
-        const std::string node = "nodelist.node." + std::to_string(position) + '.';
+        const std::string node = totem::text("nodelist.node.{}.", position);
         const auto id = map.number(node + "nodeid");
         const std::uint32_t votes = map.number(node + "quorum_votes").value_or(1);
         sum += votes;
@@ -204,10 +206,11 @@ std::optional<DoorError> QuorumDoors::set_votes(NodeId node, std::uint32_t votes
     const NodeId whose = node == totem::kNoNode ? NodeId{own} : node;
     const auto error =
         patiently([&] { return ::votequorum_setvotes(votes_.handle(), totem::raw(whose), votes); });
-    return error == CS_OK ? std::nullopt
-                          : std::optional{failed("Unable to set votes " + std::to_string(votes) +
-                                                     " for nodeid: " + text_of(whose),
-                                                 error)};
+    return error == CS_OK
+               ? std::nullopt
+               : std::optional{failed(
+                     totem::text("Unable to set votes {} for nodeid: {}", votes, text_of(whose)),
+                     error)};
 }
 
 std::optional<DoorError> QuorumDoors::unregister_device() {

@@ -140,25 +140,31 @@ std::string status_text(const View& view, const std::string& date, const Columns
                         const HostNames& names) {
     const VoteSums& sums = view.sums;
     const bool allowed = (sums.flags & kQuorate) != 0;
-    return "Quorum information\n------------------\nDate:             " + date +
-           "\nQuorum provider:  " + view.provider +
-           "\nNodes:            " + std::to_string(view.members.size()) +
-           "\nNode ID:          " + id_text(view.self, columns) +
-           "\nRing ID:          " + ring_text(view.ring) +
-           "\nQuorate:          " + (view.quorate ? "Yes" : "No") +
-           "\n\nVotequorum information\n----------------------"
-           "\nExpected votes:   " +
-           std::to_string(sums.expected) +
-           "\nHighest expected: " + std::to_string(sums.highest_expected) +
-           "\nTotal votes:      " + std::to_string(sums.total) +
-           "\nQuorum:           " + std::to_string(sums.threshold) +
-           (allowed ? "  " : " Activity blocked") +
-           "\nFlags:            " + flags_text(sums.flags) + '\n' +
-           members_text(view, columns, names);
+    return totem::text(
+        "Quorum information\n"
+        "------------------\n"
+        "Date:             {}\n"
+        "Quorum provider:  {}\n"
+        "Nodes:            {}\n"
+        "Node ID:          {}\n"
+        "Ring ID:          {}\n"
+        "Quorate:          {}\n\n"
+        "Votequorum information\n"
+        "----------------------\n"
+        "Expected votes:   {}\n"
+        "Highest expected: {}\n"
+        "Total votes:      {}\n"
+        "Quorum:           {}{}\n"
+        "Flags:            {}\n"
+        "{}",
+        date, view.provider, view.members.size(), id_text(view.self, columns), ring_text(view.ring),
+        view.quorate ? "Yes" : "No", sums.expected, sums.highest_expected, sums.total,
+        sums.threshold, allowed ? "  " : " Activity blocked", flags_text(sums.flags),
+        members_text(view, columns, names));
 }
 
 std::string votes_text(std::int64_t votes) {
-    return std::to_string(votes) + (votes == 1 ? " vote" : " votes");
+    return totem::text("{}{}", votes, votes == 1 ? " vote" : " votes");
 }
 
 }  // namespace totemctl

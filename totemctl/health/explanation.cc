@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "health/checks.h"
+#include "totem/core/text.h"
 #include "totemctl/health/files_text.h"
 #include "totemctl/health/sentences.h"
 #include "totemctl/health/status_blocks.h"
@@ -54,7 +55,7 @@ std::string finding_text(const Sentences& say, const ::health::Finding& finding,
     if (evidence.size() > kEvidenceMax) {
         const std::size_t more = evidence.size() - kEvidenceMax;
         evidence.resize(kEvidenceMax);
-        evidence.push_back(std::to_string(more) + " more in '" + say.tool() + " explain --json'.");
+        evidence.push_back(totem::text("{} more in '{} explain --json'.", more, say.tool()));
     }
     std::string text =
         "  " + (tense == Tense::kPast ? say.cause(finding, tense) : say.problem(finding)) + '\n';

@@ -9,6 +9,7 @@
 #include "totem/config/quorum_check.h"
 #include "totem/core/parse_number.h"
 #include "totem/core/setting_keys.h"
+#include "totem/core/text.h"
 #include "totem/host/boot.h"
 #include "totem/host/config_file.h"
 #include "totem/host/example_config.h"
@@ -159,9 +160,9 @@ class FactsReader {
                             : view.listed[position].id;
         }
         for (const ListedNode& node : view.listed) {
-            const std::string key = "runtime.members." + std::to_string(raw(node.id)) + ".status";
+            const std::string key = totem::text("runtime.members.{}.status", raw(node.id));
             if (key_text(keys(), key) == "joined" &&
-                std::ranges::count(view.members, node.id, &Member::id) == 0) {
+                !std::ranges::contains(view.members, node.id, &Member::id)) {
                 view.members.push_back({node.id});
             }
         }
@@ -170,7 +171,7 @@ class FactsReader {
     // Only nodes that can fetch a file have the key config_stored_version.
     void read_nodes(const View& view) {
         const auto key = [](NodeId node, const char* name) {
-            return "runtime.members." + std::to_string(totem::raw(node)) + name;
+            return totem::text("runtime.members.{}{}", totem::raw(node), name);
         };
         facts_->pmxcfs_denied = keys().contains(key(view.self, ".pmxcfs_denied"));
         std::map<NodeId, ::health::NodeFacts> nodes;
@@ -371,7 +372,7 @@ class FactsReader {
         const FilesStatus& files = snapshot_->files;
         if ((content.facts.fault == "detached" || content.facts.fault == "hung") &&
             (files.reason == "damaged" ||
-             std::ranges::count(files.alerts, "store_damaged", &::health::Report::cause) != 0)) {
+             std::ranges::contains(files.alerts, "store_damaged", &::health::Report::cause))) {
             return;
         }
         // The kernel locks a directory while a change to it waits, as when a node has just died.

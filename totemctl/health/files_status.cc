@@ -10,6 +10,7 @@
 #include "cfs/control/client.h"
 #include "cfs/control/clock.h"
 #include "health/finding.h"
+#include "totem/core/text.h"
 #include "totem/process/probe.h"
 
 namespace totemctl::health {
@@ -88,8 +89,8 @@ void compare_clocks(std::int64_t asked, FilesStatus& member) {
     if (std::abs(ahead) > kSecondsMax) {
         member.alerts.push_back(
             ::health::report_of({.cause = ::health::Cause::kClock,
-                                 .evidence = "it is " + std::to_string(std::abs(ahead)) +
-                                             (ahead > 0 ? " s ahead." : " s behind.")}));
+                                 .evidence = totem::text("it is {}{}", std::abs(ahead),
+                                                         ahead > 0 ? " s ahead." : " s behind.")}));
     }
 }
 

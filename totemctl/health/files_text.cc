@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 
 namespace totemctl::health {
 
@@ -47,8 +48,9 @@ std::string json_output(const nlohmann::ordered_json& json) {
 }
 
 std::string saved_set_text(const FilesStatus& status, const cfs::control::SavedSet& set) {
-    return std::to_string(set.files) + (set.files == 1 ? " file on " : " files on ") +
-           names_of(status, set.nodes) + ", from about " + file_time_text(set.time);
+    return totem::text("{}{}{}, from about {}", set.files,
+                       set.files == 1 ? " file on " : " files on ", names_of(status, set.nodes),
+                       file_time_text(set.time));
 }
 
 std::string file_time_text(std::uint64_t seconds) {

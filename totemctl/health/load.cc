@@ -6,6 +6,7 @@
 #include <sstream>
 #include <unistd.h>
 
+#include "totem/core/text.h"
 #include "totem/host/boot.h"
 #include "totemctl/health/mount_probe.h"
 
@@ -34,7 +35,7 @@ bool has_runnable_thread(const std::string& pid_file) {
     const auto pid = totem::host::lock_holder(pid_file);
     std::error_code error;
     for (std::filesystem::directory_iterator
-             at("/proc/" + std::to_string(pid.value_or(0)) + "/task", error),
+             at(totem::text("/proc/{}/task", pid.value_or(0)), error),
          end;
          at != end; at.increment(error)) {
         if (text_or_empty(at->path() / "status").contains("State:\tR")) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "health/checks.h"
+#include "totem/core/text.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/files_text.h"
 
@@ -251,7 +252,7 @@ struct EventSentence {
     }
 
     std::string operator()(const Stamped<::health::DuplicateId>& event) const {
-        const std::string id = "node id " + std::to_string(totem::raw(event.peer));
+        const std::string id = totem::text("node id {}", totem::raw(event.peer));
         if (event.sign == ::health::TwinSign::kListedElsewhere) {
             return when + "the other nodes listed " + id +
                    " at another address than the one from which they received this machine's "
@@ -290,11 +291,11 @@ struct EventSentence {
 
 std::string moment_text(::health::Millis time) {
     const auto millis = static_cast<std::uint64_t>(std::max<::health::Millis>(time, 0));
-    return file_time_text(millis / 1000) + '.' + std::to_string(millis % 1000 / 100);
+    return totem::text("{}.{}", file_time_text(millis / 1000), millis % 1000 / 100);
 }
 
 std::string seconds_text(::health::Millis duration) {
-    return std::to_string(duration / 1000) + '.' + std::to_string(duration % 1000 / 100) + " s";
+    return totem::text("{}.{} s", duration / 1000, duration % 1000 / 100);
 }
 
 std::string Sentences::tool() const { return snapshot_->facts.has_pvecm ? "pvecm" : "totemctl"; }
@@ -304,7 +305,7 @@ std::string Sentences::name(totem::NodeId node) const {
     if (found != snapshot_->names.end() && !found->second.empty()) {
         return printable_path(found->second);
     }
-    return node == snapshot_->facts.self ? "this node" : "node " + std::to_string(totem::raw(node));
+    return node == snapshot_->facts.self ? "this node" : totem::text("node {}", totem::raw(node));
 }
 
 std::string Sentences::names(const ::health::Nodes& nodes) const {
@@ -332,8 +333,8 @@ std::string Sentences::quorum() const {
     if (has(snapshot.health.problems, Cause::kNoQuorumProvider)) {
         text = name(view.self) + " counts no votes";
     } else if (view.votequorum) {
-        text += ": " + std::to_string(view.sums.total) + " of " + votes_text(view.sums.expected) +
-                " present, " + std::to_string(view.sums.threshold) + " needed";
+        text += totem::text(": {} of {} present, {} needed", view.sums.total,
+                            votes_text(view.sums.expected), view.sums.threshold);
     }
     text += '.';
     if (!snapshot.facts.missing().empty()) {
@@ -365,8 +366,7 @@ std::string Sentences::change(const ::health::Change& change) const {
     std::string text = ring->left.empty() ? "" : names(ring->left) + " left. ";
     text += ring->joined.empty() ? "" : names(ring->joined) + " joined. ";
     const std::size_t count = ring->members.size();
-    text += "Ring " + ring->ring + " has " + std::to_string(count) +
-            (count == 1 ? " member" : " members");
+    text += totem::text("Ring {} has {}{}", ring->ring, count, count == 1 ? " member" : " members");
     if (change.quorate) {
         text += *change.quorate ? " and quorum" : " and no quorum";
     }
@@ -455,8 +455,8 @@ Lines Sentences::readings(const ::health::Finding& finding) const {
     }
     const ::health::Facts& facts = snapshot_->facts;
     for (const std::int64_t network : networks_of(facts, finding)) {
-        text += "On " + name(facts.self) + ", network " + std::to_string(network) +
-                " uses the interface " + interface_text(facts.host, network) + ".\n";
+        text += totem::text("On {}, network {} uses the interface {}.\n", name(facts.self), network,
+                            interface_text(facts.host, network));
     }
     Lines lines;
     std::istringstream stream(text);

@@ -9,6 +9,7 @@
 
 #include <systemd/sd-daemon.h>
 
+#include "totem/core/text.h"
 #include "totem/host/boot.h"
 #include "totem/process/fatal_error.h"
 #include "totem/process/probe.h"
@@ -107,7 +108,7 @@ std::string run_start_check(const std::string& options, DaemonFacts& daemon) {
         return outcome->output;
     }
     daemon.objection += outcome->output.empty()
-                            ? "its check ends with status " + std::to_string(outcome->status)
+                            ? totem::text("its check ends with status {}", outcome->status)
                             : outcome->output.substr(0, outcome->output.find("\nusage:"));
     return {};
 }
@@ -152,7 +153,7 @@ Settings parse_settings(const std::string& text) {
 // Its timers wake a working daemon at least twice a second.
 bool ring_process_runs() {
     const auto pid = totem::host::lock_holder("/run/corosync.pid");
-    const std::string path = "/proc/" + std::to_string(pid.value_or(0)) + "/status";
+    const std::string path = totem::text("/proc/{}/status", pid.value_or(0));
     const auto switches = [](const std::string& status) {
         return status.substr(std::min(status.find("voluntary_ctxt_switches"), status.size()));
     };

@@ -13,6 +13,7 @@
 #include "health/redundancy.h"
 #include "totem/core/decimal.h"
 #include "totem/core/quoting.h"
+#include "totem/core/text.h"
 #include "totemctl/engine/quorum_text.h"
 #include "totemctl/health/explanation.h"
 #include "totemctl/health/files_text.h"
@@ -34,9 +35,10 @@ std::string loss_of_quorum(const Snapshot& snapshot, const ::health::Outlook& ou
     if (facts.members().size() == 1) {
         return "It is the only member.";
     }
-    return "The others would lose quorum: " + votes_text(outlook.votes) + " would be left, and " +
-           std::to_string(facts.votes.needed) + " are needed." +
-           (facts.missing().empty() ? "" : " Missing: " + say.names(facts.missing()) + '.');
+    return totem::text(
+        "The others would lose quorum: {} would be left, and {} are needed.{}",
+        votes_text(outlook.votes), facts.votes.needed,
+        facts.missing().empty() ? "" : " Missing: " + say.names(facts.missing()) + '.');
 }
 
 // Sleeping needs /etc/pve. With a quorum device it changes no vote, and so would not help.
@@ -186,7 +188,7 @@ Verdict health_verdict(const Snapshot& snapshot, bool json) {
         const bool warning_first =
             !health.warnings.empty() && (health.problems.empty() || health.problems.front().past);
         text = say.problem(warning_first ? health.warnings.front() : health.problems.front());
-        text += count == 1 ? " See '" : " " + std::to_string(count - 1) + " more in '";
+        text += count == 1 ? " See '" : totem::text(" {} more in '", count - 1);
         text += say.tool() + " explain'.";
     }
     const std::string level = kLevels.at(static_cast<std::size_t>(health.level()));
@@ -200,8 +202,8 @@ Verdict health_verdict(const Snapshot& snapshot, bool json) {
                 health.level()};
     }
     std::ranges::replace(text, '|', '/');  // it starts a plugin's performance data
-    return {level + ": " + text + " | problems=" + std::to_string(health.problems.size()) +
-                " warnings=" + std::to_string(health.warnings.size()) + '\n',
+    return {totem::text("{}: {} | problems={} warnings={}\n", level, text, health.problems.size(),
+                        health.warnings.size()),
             health.level()};
 }
 

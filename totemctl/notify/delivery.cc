@@ -10,6 +10,7 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/net/file_descriptor.h"
 #include "totemctl/health/files_text.h"
@@ -54,11 +55,11 @@ std::string interpreter_of(const std::string& path) {
 std::string failure_text(int status, int signal) {
     constexpr int kTimedOut = 124;
     if (signal != 0 && signal != SIGKILL) {
-        return "was ended by signal " + std::to_string(signal);
+        return totem::text("was ended by signal {}", signal);
     }
     return signal != 0 || status == kTimedOut
                ? std::string("did not end within ") + kTimeLimit + " s, and was stopped"
-               : "failed with exit status " + std::to_string(status);
+               : totem::text("failed with exit status {}", status);
 }
 
 }  // namespace

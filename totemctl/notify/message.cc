@@ -73,8 +73,8 @@ std::string header_text(const std::string& text) {
             header += "?=\n =?utf-8?q?";
             word_start = header.size();
         }
-        const bool plain = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
-        header += plain ? std::string{c} : totem::text("={:02X}", static_cast<unsigned char>(c));
+        const bool as_is = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
+        header += as_is ? std::string{c} : totem::text("={:02X}", static_cast<unsigned char>(c));
     }
     return header + "?=";
 }
@@ -82,10 +82,10 @@ std::string header_text(const std::string& text) {
 std::string duration_text(::health::Millis duration) {
     const std::int64_t seconds = duration / 1000;
     if (seconds < 120) {
-        return std::to_string(seconds) + " s";
+        return totem::text("{} s", seconds);
     }
-    const std::string hours = seconds < 3600 ? "" : std::to_string(seconds / 3600) + " h ";
-    return hours + std::to_string(seconds / 60 % 60) + " min";
+    const std::string hours = seconds < 3600 ? "" : totem::text("{} h ", seconds / 3600);
+    return totem::text("{}{} min", hours, seconds / 60 % 60);
 }
 
 std::string section(const std::string& title, const Json& records, bool details) {
@@ -109,7 +109,7 @@ std::string headline(const Json& begun, const Json& ended) {
     const std::string text = records[0]["text"].get<std::string>();
     const char* level = records[0]["severity"] == "critical" ? "CRITICAL: " : "WARNING: ";
     return (begun.empty() ? "ENDED: " : level) + text.substr(0, (text + ' ').find(". ")) +
-           (records.size() > 1 ? " (and " + std::to_string(records.size() - 1) + " more)" : "");
+           (records.size() > 1 ? totem::text(" (and {} more)", records.size() - 1) : "");
 }
 
 }  // namespace
@@ -131,7 +131,7 @@ Notification notification_of(const ::health::Incidents::Message& news, const std
     const std::string cluster = health::printable_path(health::read_cluster_name());
     std::string subject = "[quorate " + host + "] " + headline(begun, ended);
     if (begun.empty() && !lasting.empty()) {
-        subject += "; " + std::to_string(lasting.size()) + " still there";
+        subject += totem::text("; {} still there", lasting.size());
     }
     subject += cluster.empty() ? "" : " [cluster " + cluster + ']';
     std::string text = "From " + host + (cluster.empty() ? "" : " of cluster " + cluster) + " at " +

@@ -7,6 +7,7 @@
 
 #include "cfs/control/protocol.h"
 #include "health/notifier.h"
+#include "totem/core/text.h"
 #include "totemctl/health/sentences.h"
 #include "totemctl/notify/delivery.h"
 #include "totemctl/notify/peers.h"
@@ -85,7 +86,7 @@ class Service {
         }
         if (const auto message = side.sends ? incidents_.take_message() : std::nullopt) {
             const auto time = now.time_since_epoch().count();
-            send(snapshot, {std::to_string(raw(self)) + '.' + std::to_string(time), *message});
+            send(snapshot, {totem::text("{}.{}", raw(self), time), *message});
         }
         own.undelivered = handovers_.offers(now);
         own.sent = incidents_.sent();

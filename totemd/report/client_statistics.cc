@@ -1,11 +1,11 @@
 #include "totemd/report/client_statistics.h"
 
 #include <array>
-#include <format>
 #include <string>
 #include <utility>
 
 #include "totem/api/cmap_door.h"
+#include "totem/core/text.h"
 
 namespace totem::daemon {
 
@@ -22,7 +22,7 @@ constexpr std::array<std::string_view, 13> kKeys{
     "recv_retries", "flow_control", "flow_control_count"};
 
 std::string prefix_of(const ipc::ClientCounters& client) {
-    return std::format("{}service{}.{}.{:#x}.", kPrefix, static_cast<unsigned>(client.service),
+    return totem::text("{}service{}.{}.{:#x}.", kPrefix, static_cast<unsigned>(client.service),
                        client.pid, static_cast<std::uint32_t>(client.connection));
 }
 

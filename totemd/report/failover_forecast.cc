@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <format>
 #include <string_view>
 #include <vector>
 
 #include "totem/config/pauses.h"
+#include "totem/core/text.h"
 #include "totem/group/fencing_clients.h"
 #include "totem/link/exclusion_time.h"
 #include "totemd/link_config.h"
@@ -51,7 +51,7 @@ SingleFailures single_failures(const Configuration& configuration) {
         const link::SideQuorum quorum = quorum_without(options, node.id);
         if (quorum == link::SideQuorum::kNone) {
             failures.fatal += failures.fatal.empty() ? "" : " or ";
-            failures.fatal += node.name.empty() ? std::format("node {}", raw(node.id)) : node.name;
+            failures.fatal += node.name.empty() ? totem::text("node {}", raw(node.id)) : node.name;
         } else if (failures.weakest != link::SideQuorum::kContested) {
             failures.weakest = quorum;
         }
@@ -119,13 +119,13 @@ std::string_view why_totem_timers(const Configuration& configuration, const Assu
 std::string tenths_text(Duration time) {
     constexpr std::chrono::milliseconds kTenth{100};
     const auto tenths = (time + kTenth / 2) / kTenth;
-    return std::format("{}.{} s", tenths / 10, tenths % 10);
+    return totem::text("{}.{} s", tenths / 10, tenths % 10);
 }
 
 std::string forecast_table(const FailoverTimes& before, const FailoverTimes& after, bool survives,
                            bool ha) {
     const auto line = [](std::string_view name, std::string_view left, std::string_view right) {
-        return std::format("{:<32}{:<18} {}\n", name, left, right);
+        return totem::text("{:<32}{:<18} {}\n", name, left, right);
     };
     const auto outage = [survives](const FailoverTimes& times) {
         const std::string from =
@@ -162,9 +162,9 @@ std::string failover_forecast(const Configuration& configuration, const AssumedC
     if (!survives) {
         text += nothing + ": quorum needs every node.\n";
     } else if (!reason.empty()) {
-        text += std::format("{}: totemd keeps corosync's timers {}.\n", nothing, reason);
+        text += totem::text("{}: totemd keeps corosync's timers {}.\n", nothing, reason);
     } else if (after.longest < before.longest) {
-        text += std::format("On totemd, writes go on {} sooner after a node has died.\n",
+        text += totem::text("On totemd, writes go on {} sooner after a node has died.\n",
                             tenths_text(before.longest - after.longest));
     } else if (!configuration.cluster.quorum.device.model.empty()) {
         text += nothing + " in the worst case: both wait for the quorum device.\n";
@@ -172,10 +172,10 @@ std::string failover_forecast(const Configuration& configuration, const AssumedC
         text += nothing + ": its consensus timeout is very short already.\n";
     }
     if (survives && !failures.fatal.empty()) {
-        text += std::format("If {} dies, the others have no quorum on either.\n", failures.fatal);
+        text += totem::text("If {} dies, the others have no quorum on either.\n", failures.fatal);
     }
     if (after.pause < before.pause) {
-        text += std::format("If your hosts can freeze for more than {}, raise token.\n",
+        text += totem::text("If your hosts can freeze for more than {}, raise token.\n",
                             tenths_text(after.pause));
     }
     return text;

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <format>
 #include <string_view>
 
+#include "totem/core/text.h"
 #include "totemd/report/notice_text.h"
 
 namespace totem::daemon {
@@ -54,7 +54,7 @@ std::vector<std::string> FlightRecorder::lines(Instant now) const {
     for (std::size_t i = added_ - std::min(added_, kTraces); i < added_; ++i) {
         const auto& [at, trace] = entries_.at(i % kTraces);
         const std::chrono::duration<double> ago = now - at;
-        lines.push_back(std::format("{:.6f} s ago: {} peer {} ring {} a {} b {} c {}", ago.count(),
+        lines.push_back(totem::text("{:.6f} s ago: {} peer {} ring {} a {} b {} c {}", ago.count(),
                                     kNames.at(static_cast<std::size_t>(trace.kind)),
                                     raw(trace.peer), to_string(trace.ring), trace.a, trace.b,
                                     trace.c));

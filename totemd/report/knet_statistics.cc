@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "totem/api/cmap_door.h"
+#include "totem/core/text.h"
 
 namespace totem::daemon {
 
@@ -121,8 +122,8 @@ void KnetStatistics::fill(group::CmapStore& stats, std::string_view about,
     std::set<std::string> gone = std::exchange(shown_, {});
     const auto show = [&](NodeId node, const KnetLinkState& state) {
         const KnetKeys keys{stats,
-                            std::string(kPrefix) + "node" + std::to_string(raw(node)) + ".link" +
-                                std::to_string(static_cast<unsigned>(state.link.id)) + '.',
+                            totem::text("{}node{}.link{}.", kPrefix, raw(node),
+                                        static_cast<unsigned>(state.link.id)),
                             about};
         if (ipc::concerns(about, keys.prefix)) {
             write_link(keys, state, knet.unsent(node, state.link.id));

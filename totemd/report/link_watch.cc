@@ -1,9 +1,10 @@
 #include "totemd/report/link_watch.h"
 
-#include <format>
 #include <string_view>
 #include <system_error>
 #include <utility>
+
+#include "totem/core/text.h"
 
 namespace totem::daemon {
 
@@ -30,24 +31,24 @@ void LinkWatch::look(std::chrono::steady_clock::time_point now, const net::LinkS
     if (std::exchange(unlisted_, stats.unlisted_source) != stats.unlisted_source) {
         const std::string source = net::text_with_zone(stats.last_unlisted);
         tell(strangers_, std::hash<std::string_view>{}(source),
-             std::format("Frames from {} are dropped: the nodelist has no such address", source));
+             totem::text("Frames from {} are dropped: the nodelist has no such address", source));
     }
     if (std::exchange(errors_, stats.send_errors) != stats.send_errors) {
         const int code = stats.last_send_error;
         tell(failures_, static_cast<std::uint64_t>(code),
-             std::format("Frames cannot be sent: {} ({} so far)",
+             totem::text("Frames cannot be sent: {} ({} so far)",
                          std::generic_category().message(code), stats.send_errors));
     }
     if (std::exchange(full_, stats.send_full) != stats.send_full) {
         constexpr std::uint64_t kNoErrno = 0;
         tell(failures_, kNoErrno,
-             std::format("Frames are lost before they leave: the socket or the interface has no "
+             totem::text("Frames are lost before they leave: the socket or the interface has no "
                          "room ({} so far)",
                          stats.send_full));
     }
     if (stats.offload_refused != 0 && !std::exchange(told_offload_, true)) {
         tell_(
-            std::format("UDP offload is refused: {}. Frames pass the kernel one by one, which only "
+            totem::text("UDP offload is refused: {}. Frames pass the kernel one by one, which only "
                         "costs processor time. A netmtu or knet_mtu above the path's MTU is one "
                         "cause",
                         std::generic_category().message(stats.last_offload_error)));
@@ -59,7 +60,7 @@ void LinkWatch::look(std::chrono::steady_clock::time_point now, const net::LinkS
     }
     if (const int code = stats.multicast_error; code != 0) {
         tell(multicast_, static_cast<std::uint64_t>(code),
-             std::format("Multicast cannot be set up on the network interface: {} ({})",
+             totem::text("Multicast cannot be set up on the network interface: {} ({})",
                          std::generic_category().message(code), code));
     }
 }

@@ -1,7 +1,6 @@
 #include "totemd/report/notice_text.h"
 
 #include <array>
-#include <format>
 
 #include "totem/core/codec.h"
 #include "totem/core/text.h"
@@ -14,12 +13,12 @@ namespace {
 using group::Notice;
 
 std::string counted(std::string_view what, const std::vector<NodeId>& nodes) {
-    return std::format("{}[{}]: {}", what, nodes.size(), to_string(nodes));
+    return totem::text("{}[{}]: {}", what, nodes.size(), to_string(nodes));
 }
 
 std::string membership(const Notice& notice) {
     std::string text =
-        std::format("A new membership ({}) was formed. Members", to_string(notice.ring));
+        totem::text("A new membership ({}) was formed. Members", to_string(notice.ring));
     if (!notice.nodes.empty()) {
         text += " joined: " + to_string(notice.nodes);
     }
@@ -43,7 +42,7 @@ std::vector<LogLine> sync_started(const Notice& notice) {
 
 LogLine sync_waiting(const Notice& notice) {
     return {Severity::kWarning, "SYNC",
-            std::format("Service synchronization of ring {} waits for nodes {} after {} ms{}",
+            totem::text("Service synchronization of ring {} waits for nodes {} after {} ms{}",
                         to_string(notice.ring), to_string(notice.nodes), notice.a,
                         notice.b != 0 ? ": forming a new ring" : "")};
 }
@@ -68,14 +67,14 @@ LogLine state_line(const Trace& trace, const RingConfig& config) {
     if (to == State::kGather && reason == GatherReason::kTokenLostOperational) {
         return {
             Severity::kNotice, "TOTEM",
-            std::format("A processor failed, forming new configuration: token timed out ({}ms), "
+            totem::text("A processor failed, forming new configuration: token timed out ({}ms), "
                         "waiting {}ms for consensus.",
                         config.token.count(), config.consensus.count())};
     }
     return {Severity::kDebug, "TOTEM",
             to == State::kGather
-                ? std::format("entering GATHER state from {} ({}).", trace.c, state_name(trace.a))
-                : std::format("entering {} state.", state_name(trace.b))};
+                ? totem::text("entering GATHER state from {} ({}).", trace.c, state_name(trace.a))
+                : totem::text("entering {} state.", state_name(trace.b))};
 }
 
 // It has the token, which is small, but not what the others send.
@@ -83,9 +82,9 @@ LogLine cannot_receive(const Trace& trace, const RingConfig& config) {
     constexpr std::string_view kWhy =
         "frames sent to it are lost, perhaps those longer than the network's MTU (netmtu)";
     return trace.peer == config.self
-               ? LogLine{Severity::kError, "TOTEM", std::format("FAILED TO RECEIVE: {}", kWhy)}
+               ? LogLine{Severity::kError, "TOTEM", totem::text("FAILED TO RECEIVE: {}", kWhy)}
                : LogLine{Severity::kWarning, "TOTEM",
-                         std::format("Going on without node {}, which does not receive: {}",
+                         totem::text("Going on without node {}, which does not receive: {}",
                                      raw(trace.peer), kWhy)};
 }
 
@@ -95,16 +94,16 @@ LogLine failed_line(const Trace& trace, const RingConfig& config) {
     }
     if (static_cast<FailCause>(trace.a) == FailCause::kSilent) {
         return {Severity::kNotice, "TOTEM",
-                std::format("A processor failed, forming new configuration: no member has contact "
+                totem::text("A processor failed, forming new configuration: no member has contact "
                             "with node {}. See 'totemctl explain'",
                             raw(trace.peer))};
     }
     if (static_cast<FailCause>(trace.a) != FailCause::kNoConsensus) {
         return {Severity::kDebug, "TOTEM",
-                std::format("node {} is excluded (cause {})", raw(trace.peer), trace.a)};
+                totem::text("node {} is excluded (cause {})", raw(trace.peer), trace.a)};
     }
     return {Severity::kNotice, "TOTEM",
-            std::format("Going on without node {}: for {}ms it has not agreed on a membership. It "
+            totem::text("Going on without node {}: for {}ms it has not agreed on a membership. It "
                         "is down, or does not receive from all other nodes",
                         raw(trace.peer), config.consensus.count())};
 }
@@ -137,9 +136,9 @@ LogLine rejected_line(const Trace& trace) {
                                                      "join",  "commit token", "hold cancel"};
     const std::string_view type = trace.a < kTypes.size() ? kTypes.at(trace.a) : "unknown type";
     return {Severity::kWarning, "TOTEM",
-            std::format(
+            totem::text(
                 "Malformed frame of {} dropped ({}): {}",
-                trace.peer == kNoNode ? "an unknown node" : std::format("node {}", raw(trace.peer)),
+                trace.peer == kNoNode ? "an unknown node" : totem::text("node {}", raw(trace.peer)),
                 type, refusal(trace))};
 }
 
@@ -151,13 +150,13 @@ LogLine to_line(const Trace& trace, const RingConfig& config) {
         case TraceKind::kFailed:
             return failed_line(trace, config);
         case TraceKind::kLeft:
-            return {Severity::kDebug, "TOTEM", std::format("node {} leaves", raw(trace.peer))};
+            return {Severity::kDebug, "TOTEM", totem::text("node {} leaves", raw(trace.peer))};
         case TraceKind::kPersistWaited:
             return {Severity::kDebug, "TOTEM",
-                    std::format("waiting for stable storage before ring {:x} can form", trace.a)};
+                    totem::text("waiting for stable storage before ring {:x} can form", trace.a)};
         case TraceKind::kNumberRefused:
             return {Severity::kWarning, "TOTEM",
-                    std::format("Frames of node {} name ring number {:x}, which is above the "
+                    totem::text("Frames of node {} name ring number {:x}, which is above the "
                                 "limit: dropped. Is its ring id file damaged?",
                                 raw(trace.peer), trace.a)};
         default:
@@ -176,13 +175,13 @@ LogLine quorum_line(const Notice& notice) {
 LogLine expected_line(const Notice& notice) {
     if (notice.kind == Notice::Kind::kExpectedFollowed) {
         return {Severity::kNotice, "VOTEQ",
-                std::format("{}: {} votes are expected from now on, not {}", notice.text, notice.a,
+                totem::text("{}: {} votes are expected from now on, not {}", notice.text, notice.a,
                             notice.b)};
     }
     const std::string who =
-        notice.nodes.empty() ? "" : std::format(" (reported by nodes {})", to_string(notice.nodes));
+        notice.nodes.empty() ? "" : totem::text(" (reported by nodes {})", to_string(notice.nodes));
     return {Severity::kWarning, "VOTEQ",
-            std::format("{} votes are expected, not {} as in corosync.conf{}. To return to the "
+            totem::text("{} votes are expected, not {} as in corosync.conf{}. To return to the "
                         "configured votes: corosync-cfgtool -R",
                         notice.a, notice.b, who)};
 }
@@ -196,12 +195,12 @@ LogLine wait_for_all_line(const Notice& notice) {
     }
     if (notice.kind == Notice::Kind::kWaitingForAll) {
         return {Severity::kNotice, "VOTEQ",
-                std::format("Waiting for all cluster members. Current votes: {} expected_votes: {}",
+                totem::text("Waiting for all cluster members. Current votes: {} expected_votes: {}",
                             notice.a, notice.b)};
     }
     if (notice.kind == Notice::Kind::kWaitForAllCancelled) {
         return {Severity::kInfo, "VOTEQ",
-                std::format("wait_for_all_status reset by user on node {}.", raw(notice.node))};
+                totem::text("wait_for_all_status reset by user on node {}.", raw(notice.node))};
     }
     return {Severity::kNotice, "VOTEQ", "All cluster members have been seen"};
 }
@@ -215,35 +214,35 @@ LogLine dropped_command_line() {
 LogLine kill_line(const Notice& notice) {
     return {Severity::kNotice, "CFG",
             notice.others.empty()
-                ? std::format("Killed by node {} : {}", raw(notice.node), notice.text)
-                : std::format("Node {} tells node {} to stop: {}", raw(notice.node),
+                ? totem::text("Killed by node {} : {}", raw(notice.node), notice.text)
+                : totem::text("Node {} tells node {} to stop: {}", raw(notice.node),
                               raw(notice.others.front()), notice.text)};
 }
 
 LogLine device_line(const Notice& notice) {
     return {Severity::kInfo, "VOTEQ",
             notice.kind == Notice::Kind::kDeviceLost
-                ? std::format("lost contact with quorum device {}", notice.text)
-                : std::format("waiting for quorum device {} poll (but maximum for {} ms)",
+                ? totem::text("lost contact with quorum device {}", notice.text)
+                : totem::text("waiting for quorum device {} poll (but maximum for {} ms)",
                               notice.text, notice.a)};
 }
 
 LogLine version_too_old(const Notice& notice) {
     return {Severity::kError, "CMAP",
-            std::format(
+            totem::text(
                 "Received config version ({}) is different than my config version ({})! Exiting",
                 notice.a, notice.b)};
 }
 
 LogLine malformed_message(const Notice& notice) {
     return {Severity::kWarning, "TOTEM",
-            std::format("Malformed message of node {} dropped (service {}, function {}): {}",
+            totem::text("Malformed message of node {} dropped (service {}, function {}): {}",
                         raw(notice.node), notice.a, notice.b, notice.text)};
 }
 
 LogLine key_change_waiting(const Notice& notice) {
     return {Severity::kWarning, "TOTEM",
-            std::format("The change of the key waits for nodes {}, which have not reloaded a "
+            totem::text("The change of the key waits for nodes {}, which have not reloaded a "
                         "configuration with the new one",
                         to_string(notice.nodes))};
 }
@@ -264,7 +263,7 @@ constexpr std::array<Engine, 5> kEngines{{
 }  // namespace
 
 std::string to_string(const RingId& ring) {
-    return std::format("{:x}.{:x}", raw(ring.representative), ring.seq);
+    return totem::text("{:x}.{:x}", raw(ring.representative), ring.seq);
 }
 
 std::string to_string(const std::vector<NodeId>& nodes) {
@@ -309,10 +308,10 @@ std::vector<LogLine> to_lines(const Notice& notice) {
             return {kill_line(notice)};
         case Notice::Kind::kNodeShutDown:
             return {{Severity::kNotice, "CFG",
-                     std::format("Node {} was shut down by sysadmin", raw(notice.node))}};
+                     totem::text("Node {} was shut down by sysadmin", raw(notice.node))}};
         case Notice::Kind::kReloadRequested:
             return {{Severity::kNotice, "CFG",
-                     std::format("Config reload requested by node {}", raw(notice.node))}};
+                     totem::text("Config reload requested by node {}", raw(notice.node))}};
         case Notice::Kind::kKeyChangeWaiting:
             return {key_change_waiting(notice)};
         case Notice::Kind::kConfigVersionTooOld:
@@ -321,7 +320,7 @@ std::vector<LogLine> to_lines(const Notice& notice) {
             return {malformed_message(notice)};
         case Notice::Kind::kMalformedRequest:
             return {{Severity::kWarning, "MAIN",
-                     std::format("Malformed request {} on connection {}: {}", notice.b, notice.a,
+                     totem::text("Malformed request {} on connection {}: {}", notice.b, notice.a,
                                  notice.text)}};
         case Notice::Kind::kConfigurationError:
             return {{Severity::kCrit, "VOTEQ", notice.text}};
@@ -378,16 +377,16 @@ LogLine to_line(const net::SealEvent& event) {
     switch (event.kind) {
         case net::SealEvent::Kind::kSessionStarted:
             return {Severity::kDebug, "TOTEM",
-                    std::format("sealed session with node {} begins", node)};
+                    totem::text("sealed session with node {} begins", node)};
         case net::SealEvent::Kind::kDuplicateId:
             return {
                 Severity::kError, "TOTEM",
-                std::format("Two live nodes use node id {}: frames of the earlier one are refused",
+                totem::text("Two live nodes use node id {}: frames of the earlier one are refused",
                             node)};
         case net::SealEvent::Kind::kOtherKey:
             return {
                 Severity::kWarning, "TOTEM",
-                std::format(
+                totem::text(
                     "Frames from the address of node {} are sealed with a key that this "
                     "node does not have: dropped. That node has another key file or "
                     "another cluster_name, secauth is off here, or a key change is not finished",
@@ -395,7 +394,7 @@ LogLine to_line(const net::SealEvent& event) {
         case net::SealEvent::Kind::kNotSealed:
             return {
                 Severity::kWarning, "TOTEM",
-                std::format("Frames from the address of node {} are not sealed: dropped. secauth "
+                totem::text("Frames from the address of node {} are not sealed: dropped. secauth "
                             "is on here and must be on there, too",
                             node)};
     }
@@ -407,9 +406,9 @@ std::vector<LogLine> service_lines(std::string_view what, bool votequorum, bool 
     for (const Engine& engine : kEngines) {
         if (engine.id != group::ServiceId::kVotequorum || votequorum) {
             const std::string number =
-                numbers ? std::format(" [{}]", static_cast<unsigned>(engine.id)) : std::string();
+                numbers ? totem::text(" [{}]", static_cast<unsigned>(engine.id)) : std::string();
             lines.push_back({Severity::kNotice, "SERV",
-                             std::format("Service engine {}: {}{}", what, engine.text, number)});
+                             totem::text("Service engine {}: {}{}", what, engine.text, number)});
         }
     }
     return lines;

@@ -1,10 +1,10 @@
 #include "totemd/report/path_statistics.h"
 
-#include <format>
 #include <optional>
 #include <utility>
 
 #include "totem/api/cmap_door.h"
+#include "totem/core/text.h"
 #include "totemd/report/path_text.h"
 
 namespace totem::daemon {
@@ -67,7 +67,7 @@ void PathStatistics::fill(group::CmapStore& stats, std::string_view about,
                           std::span<const link::PathStatus> paths, const Now& now) {
     std::map<std::string, Since> gone = std::exchange(shown_, {});
     for (const link::PathStatus& path : paths) {
-        const std::string prefix = std::format("{}node{}.link{}.", kPrefix, raw(path.peer),
+        const std::string prefix = totem::text("{}node{}.link{}.", kPrefix, raw(path.peer),
                                                static_cast<unsigned>(path.link));
         const auto before = gone.extract(prefix);
         const bool same = !before.empty() && before.mapped().steady == path.since;

@@ -1,8 +1,8 @@
 #include "totemd/report/pause_report.h"
 
-#include <format>
 #include <utility>
 
+#include "totem/core/text.h"
 #include "totem/process/time_of_day.h"
 
 namespace totem::daemon {
@@ -17,14 +17,14 @@ std::string PauseReport::on_pause(const Pause& pause) {
     told_ = pause.at;
     longest_ = pause.late;
     const unsigned untold = std::exchange(untold_, 0);
-    return std::format(
+    return totem::text(
         "totemd main process was not scheduled for {} to {} ms (threshold is {} ms, the deadline "
         "was {}); the token may be lost. Consider token timeout increase.{}",
         std::chrono::floor<Milliseconds>(pause.late).count(),
         std::chrono::ceil<Milliseconds>(pause.most).count(),
         std::chrono::floor<Milliseconds>(pause.allowed).count(),
         process::time_of_day(pause.deadline),
-        untold == 0 ? "" : std::format(" Shorter pauses since the last report: {}.", untold));
+        untold == 0 ? "" : totem::text(" Shorter pauses since the last report: {}.", untold));
 }
 
 }  // namespace totem::daemon

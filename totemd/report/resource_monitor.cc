@@ -1,10 +1,10 @@
 #include "totemd/report/resource_monitor.h"
 
 #include <algorithm>
-#include <format>
 #include <utility>
 
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace totem::daemon {
 
@@ -99,7 +99,7 @@ void ResourceMonitor::measure(const Resource& resource, double max, Time now) {
                       CmapValue::u64(static_cast<std::uint64_t>(since_1970.count())));
     if (*value > max && map_.find_text(resource.prefix + "state") != "failed") {
         set_state(resource, "failed");
-        say_(std::format("{} is {:.2f}, more than the limit of {:g}",
+        say_(totem::text("{} is {:.2f}, more than the limit of {:g}",
                          resource.prefix.substr(0, resource.prefix.size() - 1), *value, max));
     }
 }

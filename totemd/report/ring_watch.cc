@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
-#include <format>
 #include <utility>
 
 #include "totem/core/stats.h"
+#include "totem/core/text.h"
 #include "totemd/driver.h"
 
 namespace totem::daemon {
@@ -28,7 +28,7 @@ void RingWatch::look() {
     const Instant late = stats.last_token.value_or(at) + patience_;
     if (late <= at && node_.state() == State::kOperational && told_token_ != stats.orf_token_rx) {
         told_token_ = stats.orf_token_rx;
-        tell_(std::format(
+        tell_(totem::text(
             "Token has not been received in {} ms",
             std::chrono::duration_cast<std::chrono::milliseconds>(at - *stats.last_token).count()));
     }
@@ -49,10 +49,10 @@ void RingWatch::tell_requests_soon() {
         }
         std::string text = "Retransmit List:";
         for (const std::uint64_t listed : std::exchange(requested_, {})) {
-            text += std::format(" {:x}", listed);
+            text += totem::text(" {:x}", listed);
         }
         const std::size_t more = std::exchange(unlisted_, 0);
-        tell_(text + (more > 0 ? std::format(" and {} more", more) : ""));
+        tell_(text + (more > 0 ? totem::text(" and {} more", more) : ""));
     });
 }
 

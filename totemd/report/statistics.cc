@@ -3,10 +3,10 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
-#include <format>
 #include <numeric>
 #include <string>
 
+#include "totem/core/text.h"
 #include "totem/group/traffic.h"
 #include "totemd/driver.h"
 #include "totemd/report/forming_report.h"
@@ -84,7 +84,7 @@ void Statistics::fill_queue(group::CmapStore& stats) const {
 
 void Statistics::fill_pauses(group::CmapStore& stats) const {
     for (std::size_t i = 0; i < kPausesMax; ++i) {
-        const std::string prefix = std::format("{}{}.", kPausePrefix, i);
+        const std::string prefix = totem::text("{}{}.", kPausePrefix, i);
         if (i < pauses_.size()) {
             stats.set_internal(prefix + "timestamp", CmapValue::u64(pauses_[i].timestamp));
             stats.set_internal(prefix + "delay", CmapValue::f32(pauses_[i].delay));
@@ -97,13 +97,13 @@ void Statistics::fill_pauses(group::CmapStore& stats) const {
 void Statistics::fill_services(group::CmapStore& icmap) {
     const group::ServiceTraffic& traffic = stack_.traffic();
     for (const NamedService& service : kServices) {
-        const std::string name = std::format("{}{}.", ipc::kCountedPrefix, service.name);
+        const std::string name = totem::text("{}{}.", ipc::kCountedPrefix, service.name);
         if (icmap.find(name + "service_id") == nullptr) {
             continue;  // it does not run
         }
         for (std::size_t function = 0; function < service.functions; ++function) {
             const group::ServiceTraffic::Count& count = traffic.of(service.id, function);
-            const std::string prefix = std::format("{}{}.", name, function);
+            const std::string prefix = totem::text("{}{}.", name, function);
             icmap.set_internal(prefix + "rx", CmapValue::u64(count.received));
             icmap.set_internal(prefix + "tx", CmapValue::u64(count.sent));
         }
@@ -150,13 +150,13 @@ std::vector<std::string> state_text(const group::Stack& stack, const net::FrameT
     const NodeStats& node = stack.node().stats();
     const net::LinkStats sent = link.stats();
     return {
-        std::format("state {} ring {} synchronising {} send level {} tokens {} messages sent {} "
+        totem::text("state {} ring {} synchronising {} send level {} tokens {} messages sent {} "
                     "received {} retransmitted {} gathers {} frames dropped {}",
                     static_cast<int>(stack.node().state()), to_string(stack.node().ring()),
                     stack.synchronising(), static_cast<int>(stack.send_level()), node.orf_token_rx,
                     node.mcast_tx, node.mcast_rx, node.mcast_retx, node.gather_entered,
                     node.rx_msg_dropped),
-        std::format("refused: undecodable {} impersonating {} of no member {} beyond window {} "
+        totem::text("refused: undecodable {} impersonating {} of no member {} beyond window {} "
                     "implausible {} late {}; tokens dropped: wrong state {} other ring {} "
                     "repeated {}",
                     node.rx_msg_dropped -
@@ -164,7 +164,7 @@ std::vector<std::string> state_text(const group::Stack& stack, const net::FrameT
                     node.refused[0], node.refused[1], node.refused[2], node.refused[3],
                     node.refused[4], node.tokens_dropped[0], node.tokens_dropped[1],
                     node.tokens_dropped[2]),
-        std::format("link up {} frames received {} sent {} unlisted {} misnamed {} seal refused "
+        totem::text("link up {} frames received {} sent {} unlisted {} misnamed {} seal refused "
                     "{} send full {} send errors {} segmented {} coalesced {} offload refused {} "
                     "frames in use {}",
                     link.any_up(), sent.frames_received, sent.frames_sent, sent.unlisted_source,

@@ -1,6 +1,6 @@
 #include "totemd/report/timers_text.h"
 
-#include <format>
+#include "totem/core/text.h"
 
 namespace totem::daemon {
 
@@ -9,7 +9,7 @@ std::string timers_text(const Configuration& configuration, const group::Stack& 
     const bool in_file = configuration.cluster.find("totem.fast_exclusion") != nullptr;
     const std::string client(stack.fencing_client());
     const auto off = [&timers](const std::string& why) {
-        return std::format(
+        return totem::text(
             "Fast exclusion is off{}. Totem's timers apply: token {} ms, consensus {} ms", why,
             timers.token, timers.consensus);
     };
@@ -24,7 +24,7 @@ std::string timers_text(const Configuration& configuration, const group::Stack& 
     if (!stack.contacts().fast_exclusion) {
         return off(" while a member lacks it, or has other timers or another node list");
     }
-    return std::format("Fast exclusion is on, with a detection time of {} ms{}", timers.detection,
+    return totem::text("Fast exclusion is on, with a detection time of {} ms{}", timers.detection,
                        client.empty() ? ""
                                       : ", as configured. After a longer stall, " + client +
                                             " may fence or block every node");

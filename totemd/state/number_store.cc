@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/net/file_descriptor.h"
 
@@ -22,8 +23,8 @@ namespace {
 static_assert(std::endian::native == std::endian::little);
 
 std::string problem(const std::string& doing, const std::string& path, int error) {
-    return "Couldn't " + doing + ' ' + path + ": " + std::generic_category().message(error) + " (" +
-           std::to_string(error) + ")";
+    return totem::text("Couldn't {} {}: {} ({})", doing, path,
+                       std::generic_category().message(error), error);
 }
 
 // Needs no free space, except on a copy-on-write file system. The bytes lie within one sector, so a
@@ -41,7 +42,7 @@ bool overwrite_number(const NumberFile& where, std::uint64_t number) {
 }  // namespace
 
 NumberFile ring_id_file(const std::string& directory, NodeId self) {
-    return {directory, "ringid_" + std::to_string(raw(self))};
+    return {directory, totem::text("ringid_{}", raw(self))};
 }
 
 Result<std::uint64_t> read_number(const NumberFile& where) {

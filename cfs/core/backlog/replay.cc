@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cfs/core/tree/stored_state.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -20,7 +21,7 @@ std::string path_in(const StoredState& state, EntryRef entry) {
         const Inode parent = entry->parent;
         entry = state.find(parent);
         if (!entry || !entry->is_directory() || !seen.insert(parent).second) {
-            return parent == kRootInode ? path : "/directory-" + std::to_string(raw(parent)) + path;
+            return parent == kRootInode ? path : totem::text("/directory-{}{}", raw(parent), path);
         }
     }
     return path;

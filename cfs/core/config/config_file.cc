@@ -31,7 +31,7 @@ std::string splits_cluster(const config::LoadResult& wanted, const config::LoadR
     }
     const auto& kept = wanted.draft->nodes;
     const auto id = &config::NodeConfig::nodeid;
-    if (kept.empty() || std::ranges::count(kept, 0U, id) != 0) {
+    if (kept.empty() || std::ranges::contains(kept, 0U, id)) {
         return {};  // only the host can tell which nodes those are
     }
     std::uint64_t total = 0;
@@ -39,8 +39,8 @@ std::string splits_cluster(const config::LoadResult& wanted, const config::LoadR
     std::vector<std::string> names;
     for (const config::NodeConfig& node : present.draft->nodes) {
         total += node.quorum_votes;
-        if (std::ranges::count(members, NodeId{node.nodeid}) != 0 &&
-            std::ranges::count(kept, node.nodeid, id) == 0) {
+        if (std::ranges::contains(members, NodeId{node.nodeid}) &&
+            !std::ranges::contains(kept, node.nodeid, id)) {
             dropped += node.quorum_votes;
             names.emplace_back(std::to_string(node.nodeid));
         }
@@ -169,9 +169,10 @@ InstallVerdict decide_install(const InstallFacts& facts, const config::LoadResul
     // An edit by hand stays, unless the ring daemon could start only with the tree's file.
     const bool may_replace = is_copy || (facts.repair_only && wanted.config);
     if (wanted.draft && (fresh < version || (fresh == version && !may_replace))) {
-        return {Action::kRefuse, "its totem.config_version must be above " +
-                                     std::to_string(version) +
-                                     ". pvecm config apply FILE raises it"};
+        return {Action::kRefuse,
+                totem::text(
+                    "its totem.config_version must be above {}. pvecm config apply FILE raises it",
+                    version)};
     }
     const std::string split = splits_cluster(wanted, present, facts.members);
     return {split.empty() ? Action::kInstall : Action::kWait, split,

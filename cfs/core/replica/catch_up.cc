@@ -7,6 +7,7 @@
 #include "cfs/core/replica/histories/lost_changes.h"
 #include "cfs/core/replica/histories/relations.h"
 #include "cfs/core/tree/ha_status.h"
+#include "totem/core/text.h"
 
 namespace cfs::replication {
 
@@ -20,7 +21,7 @@ bool has_unseen_override(const Lineage& kept, const Lineage& own) {
 }
 
 bool is_outvoted(const Lineage& own, const Epoch& epoch) {
-    return std::ranges::count(epoch.proposal().choice.dropped, own.last_write()) != 0;
+    return std::ranges::contains(epoch.proposal().choice.dropped, own.last_write());
 }
 
 // No state of an epoch has operations of a later one, and before its first it is the parent.
@@ -55,9 +56,8 @@ Fetched CatchUp::fetched() const { return totals().size; }
 
 std::string CatchUp::summary() const {
     const Totals all = totals();
-    return std::to_string(all.entries) + " entries and " + std::to_string(all.blocks) +
-           " blocks fetched, " + std::to_string(transfer_->receiver().progress().gone) +
-           " removed, " + std::to_string(all.size.bytes) + " bytes";
+    return totem::text("{} entries and {} blocks fetched, {} removed, {} bytes", all.entries,
+                       all.blocks, transfer_->receiver().progress().gone, all.size.bytes);
 }
 
 // Before the epoch is open, only the proposer is known to have the parent. Afterwards the synced
@@ -204,8 +204,8 @@ std::optional<Aside> CatchUp::changes_to_save(const Adoption& next, const Epoch&
     if (aside->tail.empty() && aside->entries.empty()) {
         aside->reason = " after a long absence: the old database is in the backup directory";
     }
-    aside->reason = "adopted the state of node " +
-                    std::to_string(raw(transfer_->receiver().donor())) + aside->reason;
+    aside->reason = totem::text("adopted the state of node {}{}",
+                                raw(transfer_->receiver().donor()), aside->reason);
     return aside;
 }
 
@@ -228,9 +228,9 @@ void CatchUp::report_overridden(const Adoption& next) {
         replaced += after && after->content.digest() != change.before->content.digest() ? 1 : 0;
     }
     if (replaced + removed != 0) {
-        context_->notify(
-            Notice::Kind::kOverridden, transfer_->receiver().donor(), replaced + removed,
-            std::to_string(replaced) + " replaced, " + std::to_string(removed) + " removed");
+        context_->notify(Notice::Kind::kOverridden, transfer_->receiver().donor(),
+                         replaced + removed,
+                         totem::text("{} replaced, {} removed", replaced, removed));
     }
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "totem/core/text.h"
+
 namespace cfs {
 
 namespace client = totem::client;
@@ -28,8 +30,8 @@ client::GroupClientOptions client_options(const Member::Options& options) {
 
 std::string describe(const client::Trouble& trouble) {
     const char* const door = trouble.door == client::Door::kCpg ? "cpg" : "quorum";
-    return std::string(door) + ": " + std::string(trouble.text) + " (error " +
-           std::to_string(static_cast<std::uint32_t>(trouble.error)) + ")";
+    return totem::text("{}: {} (error {})", door, trouble.text,
+                       static_cast<std::uint32_t>(trouble.error));
 }
 
 ForeignAre foreign_of(const client::WatchedAre& watched) {

@@ -5,6 +5,7 @@
 
 #include "cfs/core/status/utf8.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -54,10 +55,11 @@ std::string log_quoted(std::string_view text) {
 }
 
 std::string log_line(const LogEntry& entry) {
-    return "{\"uid\": " + std::to_string(entry.uid) + ", \"time\": " + std::to_string(entry.time) +
-           ", \"pri\": " + std::to_string(entry.priority) + ", \"tag\": " + log_quoted(entry.tag) +
-           ", \"pid\": " + std::to_string(entry.pid) + ", \"node\": " + log_quoted(entry.node) +
-           ", \"user\": " + log_quoted(entry.user) + ", \"msg\": " + log_quoted(entry.text) + "}";
+    return totem::text(
+        "{{\"uid\": {}, \"time\": {}, \"pri\": {}, \"tag\": {}, \"pid\": {}, \"node\": {}, "
+        "\"user\": {}, \"msg\": {}}}",
+        entry.uid, entry.time, entry.priority, log_quoted(entry.tag), entry.pid,
+        log_quoted(entry.node), log_quoted(entry.user), log_quoted(entry.text));
 }
 
 }  // namespace

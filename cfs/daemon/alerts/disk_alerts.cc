@@ -1,8 +1,9 @@
 #include "cfs/daemon/alerts/disk_alerts.h"
 
 #include <chrono>
-#include <format>
 #include <utility>
+
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -24,7 +25,7 @@ void DiskAlerts::update(totem::Instant now, const DiskLag& lag) {
                   static_cast<std::int64_t>(lag.changes)});
     if (behind > kBehindMax) {
         alerts_->raise({.cause = Alerts::Cause::kDiskBehind,
-                        .evidence = std::format("It is {} s and {} change{} behind.", seconds,
+                        .evidence = totem::text("It is {} s and {} change{} behind.", seconds,
                                                 lag.changes, lag.changes == 1 ? "" : "s")});
         if (!std::exchange(logged_behind_, true)) {
             log_->write(Severity::kWarning, "CFS",
@@ -41,7 +42,7 @@ void DiskAlerts::watch_open_batch(totem::Instant now, std::optional<totem::Insta
         const std::chrono::duration<double> took = now - *logged_open_;
         logged_open_.reset();
         log_->write(Severity::kWarning, "CFS",
-                    std::format("the disk took {:.1f} s to store", took.count()));
+                    totem::text("the disk took {:.1f} s to store", took.count()));
     }
     if (since && !logged_open_ && now - *since >= std::chrono::seconds(1)) {
         logged_open_ = since;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cfs/core/tree/name.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -39,7 +40,7 @@ std::vector<Inode> orphaned_guests(const TreeView& tree, Inode nodes,
         return guests;
     }
     tree.visit_children(nodes, {}, [&](const EntryRef& node) {
-        if (std::ranges::count(hosts, node->name) == 0) {
+        if (!std::ranges::contains(hosts, node->name)) {
             add_guests_of(tree, node->inode, guests);
         }
         return true;
@@ -68,7 +69,7 @@ void NodeDirectories::check(Published& files) {
         return;
     }
     const std::string more =
-        guests.size() == 1 ? "" : " and " + std::to_string(guests.size() - 1) + " more";
+        guests.size() == 1 ? "" : totem::text(" and {} more", guests.size() - 1);
     files.alerts().raise({.cause = Alerts::Cause::kOrphanedGuests,
                           .detail = "/etc/pve" + tree->path_of(guests.front()) + more});
 }

@@ -18,6 +18,7 @@
 #include "cfs/daemon/file_group.h"
 #include "cfs/daemon/inbox.h"
 #include "cfs/daemon/instants.h"
+#include "totem/core/text.h"
 #include "totem/host/facts.h"
 #include "totem/host/thread_shortage.h"
 #include "totem/process/process.h"
@@ -137,7 +138,7 @@ class ApiThread::Loop {
         options.reader_gid = reader_gid_;
         options.on_thread_start = [] { totem::process::become_helper("cfsd-clients"); };
         options.on_unknown_call = [this](std::int32_t id) {
-            group_.note_unknown(clock_now(), "pve2 call " + std::to_string(id));
+            group_.note_unknown(clock_now(), totem::text("pve2 call {}", id));
         };
         options.log = [this](totem::ipc::LogLevel level, const std::string& text) {
             log(level <= totem::ipc::LogLevel::kWarning ? Severity::kWarning : Severity::kDebug,

@@ -17,6 +17,7 @@
 #include "cfs/core/status/rrd_layout.h"
 #include "cfs/daemon/dpkg_status.h"
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 #include "totem/host/thread_shortage.h"
 #include "totem/process/process.h"
 
@@ -76,9 +77,10 @@ class RrdClient {
 
   private:
     [[nodiscard]] std::string ahead_text(const RrdUpdate& update, std::uint64_t seconds) const {
-        return path_of(update) + " has a sample that is dated " + std::to_string(seconds) +
-               " s ahead, so its graph is empty until then. Check the nodes' clocks. To start "
-               "that graph anew, remove the file";
+        return totem::text(
+            "{} has a sample that is dated {} s ahead, so its graph is empty until then. Check the "
+            "nodes' clocks. To start that graph anew, remove the file",
+            path_of(update), seconds);
     }
 
     // Says what went wrong; empty: nothing.

@@ -6,6 +6,7 @@
 
 #include "cfs/core/status/rrd_layout.h"
 #include "cfs/fuse/view_text.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -76,8 +77,8 @@ void StatusGroup::step(Instant now, const totem::client::Input& input) {
     if (!effects.ignored.empty() && now >= next_warning_) {
         next_warning_ = now + std::chrono::minutes(1);
         const StatusEffects::Ignored& first = effects.ignored.front();
-        warn_("ignoring a status message from node " + std::to_string(raw(first.sender)) + ": " +
-              first.why);
+        warn_(totem::text("ignoring a status message from node {}: {}", raw(first.sender),
+                          first.why));
     }
 }
 

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <ctime>
-#include <format>
 #include <memory>
 #include <span>
 #include <unistd.h>
 
+#include "totem/core/text.h"
 #include "totem/process/read_file.h"
 
 namespace cfs {
@@ -84,7 +84,7 @@ void ConfigReissue::ask(Instant now, const Status& status) {
 // has replaced the file meanwhile. A shorter text is padded with empty lines, which are then cut.
 void ConfigReissue::write(const Entry& file, const TreeUpdate& update) {
     log_->write(Severity::kNotice, "CFS",
-                std::format("{} as config_version {}",
+                totem::text("{} as config_version {}",
                             update.from_hosts ? "all members run a newer corosync.conf than the "
                                                 "cluster's: writing it to the tree"
                                               : "an edit of corosync.conf is among the saved "
@@ -103,7 +103,7 @@ void ConfigReissue::write(const Entry& file, const TreeUpdate& update) {
         }
         if (done.outcome.error != Errno::kOk) {
             log_->write(Severity::kError, "CFS",
-                        std::format("corosync.conf cannot be written (error {})",
+                        totem::text("corosync.conf cannot be written (error {})",
                                     static_cast<int>(done.outcome.error)));
         } else if (padded) {
             files_->submit({.time = time, .change = cut, .author = self}, ignore);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include <utility>
 
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/process/read_file.h"
 
@@ -71,8 +72,8 @@ void LocalConfig::install() {
     } else if (copied.replaced) {
         target_.last_copy = text;
         log_->write(Severity::kNotice, "CFS",
-                    target_.path + " was updated to config_version " +
-                        std::to_string(copied.version) + ", on this host only");
+                    totem::text("{} was updated to config_version {}, on this host only",
+                                target_.path, copied.version));
     }
 }
 

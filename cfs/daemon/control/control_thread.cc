@@ -1,7 +1,6 @@
 #include "cfs/daemon/control/control_thread.h"
 
 #include <algorithm>
-#include <format>
 #include <sys/statvfs.h>
 #include <utility>
 
@@ -13,6 +12,7 @@
 #include "cfs/daemon/control/file_pages.h"
 #include "cfs/daemon/instants.h"
 #include "cfs/daemon/status_text.h"
+#include "totem/core/text.h"
 #include "totem/host/mount_table.h"
 #include "totem/host/thread_shortage.h"
 #include "totem/process/process.h"
@@ -210,7 +210,7 @@ void ControlThread::fail_lost_requests(Instant now) {
             continue;
         }
         socket_.reply(ticket,
-                      error_reply(std::format(
+                      error_reply(totem::text(
                           "cfsd on {} {}", name_of(request.node),
                           reachable ? "does not answer" : "is stopped, cut off or too old")));
         each = forwarded_.erase(each);
@@ -356,7 +356,7 @@ control::Reply ControlThread::dismiss(Instant now, const std::string& id) {
     store_->post([this, id, result](Store& store) {
         const std::string error = SavedChanges::delete_from(store, id);
         log(error.empty() ? Severity::kNotice : Severity::kError,
-            std::format("saved changes {} were {}", id,
+            totem::text("saved changes {} were {}", id,
                         error.empty() ? "dismissed" : "not dismissed: " + error));
         result->set_value(error);
     });

@@ -1,12 +1,12 @@
 #include "cfs/daemon/control/file_pages.h"
 
 #include <algorithm>
-#include <format>
 #include <map>
 #include <span>
 
 #include "cfs/backup/tree_stream.h"
 #include "cfs/core/tree/cluster_id.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -74,7 +74,7 @@ std::string saved_set_id(const std::vector<AsideEntry>& entries) {
         const control::File file = listed_file(each.path, each.entry);
         hasher.text(file.path).text(file.type).number(file.size).text(file.digest);
     }
-    return std::format("{:010x}", hasher.finish().words[0] >> 24U);
+    return totem::text("{:010x}", hasher.finish().words[0] >> 24U);
 }
 
 control::Reply list_page(const TreeView& tree, std::uint64_t offset) {

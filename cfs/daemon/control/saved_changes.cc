@@ -7,6 +7,7 @@
 #include "cfs/core/tree/ha_status.h"
 #include "cfs/daemon/config_copy.h"
 #include "cfs/daemon/control/file_pages.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -52,7 +53,7 @@ SavedChanges::Known SavedChanges::known_of(const Aside& aside) {
 SavedChanges::Known SavedChanges::read_from(Store& store, const AsideHead& head) {
     const auto aside = store.read_aside(head.id);
     return aside ? known_of(*aside)
-                 : Known{.set = {"damaged-" + std::to_string(head.id), head.time, head.entries},
+                 : Known{.set = {totem::text("damaged-{}", head.id), head.time, head.entries},
                          .problem = aside.error().text};
 }
 

@@ -10,6 +10,7 @@
 
 #include "cfs/daemon/exit_codes.h"
 #include "cfs/daemon/pmxcfs/takeover.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -62,8 +63,7 @@ control::Reply NodeStartCheck::answer(const control::Request& request) {
     }
     constexpr int kWouldNotReturn = 2;
     if (outcome->status != 0 && outcome->status != kWouldNotReturn) {
-        return {"totemctl ends with status " + std::to_string(outcome->status) + ": " +
-                outcome->output};
+        return {totem::text("totemctl ends with status {}: {}", outcome->status, outcome->output)};
     }
     return {.data = outcome->status == 0 ? "" : outcome->output};
 }

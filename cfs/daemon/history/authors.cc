@@ -8,6 +8,7 @@
 
 #include "cfs/core/tree/ha_status.h"
 #include "cfs/daemon/instants.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -56,7 +57,7 @@ bool start_read(SlowReads& reads, Caller& caller, std::function<void()> read) {
 
 // Opening takes no lock, and ties the read to this process even if its number is given again.
 std::function<void()> title_read(std::shared_ptr<Caller> caller, std::uint32_t process) {
-    const std::string path = "/proc/" + std::to_string(process) + "/cmdline";
+    const std::string path = totem::text("/proc/{}/cmdline", process);
     auto file =
         std::make_shared<totem::net::FileDescriptor>(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     return [caller = std::move(caller), file = std::move(file)] { add_task(*caller, *file); };

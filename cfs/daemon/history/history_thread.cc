@@ -8,6 +8,7 @@
 
 #include "cfs/daemon/history/history_requests.h"
 #include "cfs/daemon/precedence.h"
+#include "totem/core/text.h"
 #include "totem/process/process.h"
 
 namespace cfs {
@@ -145,8 +146,8 @@ void HistoryThread::store_queued() {
     auto changes = tracker_.take(now);
     const auto authors = attribution_.match(changes, take_notes(), tracker_.tree().version(), now);
     if (!room) {
-        set_problem("the disk of " + options_.path + " has less than " +
-                    std::to_string(options_.free_bytes_min >> 20U) + " MiB free");
+        set_problem(totem::text("the disk of {} has less than {} MiB free", options_.path,
+                                options_.free_bytes_min >> 20U));
     } else if (database_) {
         const auto failed = database_->store(changes, authors, now);
         failed ? fail(*failed) : set_problem({});

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "totem/core/parse_number.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -18,7 +19,7 @@ constexpr std::size_t kOpenThreadsMax = 64;
 constexpr std::uint32_t kNoLoginUid = ~std::uint32_t{0};
 
 totem::net::FileDescriptor open_in_proc(std::uint32_t thread, const char* name) {
-    const std::string path = "/proc/" + std::to_string(thread) + '/' + name;
+    const std::string path = totem::text("/proc/{}/{}", thread, name);
     return totem::net::FileDescriptor(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
 }
 

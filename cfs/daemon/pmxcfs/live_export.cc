@@ -9,6 +9,7 @@
 #include "cfs/backup/pmxcfs_writer.h"
 #include "cfs/backup/tree_stream.h"
 #include "cfs/core/config/config_file.h"
+#include "totem/core/text.h"
 
 namespace cfs {
 
@@ -113,7 +114,7 @@ LiveExport::Problem LiveExport::refresh(totem::Instant now, const TreeView& tree
     const auto directory = std::filesystem::path(files_.config_db()).parent_path();
     const std::uint64_t needed = export_bytes(tree) + kExportReserveBytes;
     if (std::filesystem::space(directory, error).available < needed) {
-        return directory.string() + " has less than " + std::to_string(needed >> 20U) + " MiB free";
+        return totem::text("{} has less than {} MiB free", directory.string(), needed >> 20U);
     }
     DatabaseDraft draft(files_.config_db());
     if (const auto failure = draft.write(tree, DatabaseDraft::Purpose::kExport)) {

@@ -12,6 +12,7 @@
 #include "cfs/store/backlog_file.h"
 #include "cfs/store/mark_file.h"
 #include "cfs/store/sqlite_store.h"
+#include "totem/core/text.h"
 #include "totem/process/read_file.h"
 
 namespace cfs {
@@ -25,9 +26,8 @@ using Problem = TakeoverFiles::Problem;
 constexpr const char* kStopCfsd = "cfsd runs on this database: stop it first (systemctl stop cfsd)";
 
 std::string size_text(const TreeView& tree) {
-    return std::to_string(tree.summary().inodes - 1) + " files and directories, " +
-           std::to_string(tree.summary().bytes) + " bytes, version " +
-           std::to_string(tree.version());
+    return totem::text("{} files and directories, {} bytes, version {}", tree.summary().inodes - 1,
+                       tree.summary().bytes, tree.version());
 }
 
 // Empty if config.db cannot be read.

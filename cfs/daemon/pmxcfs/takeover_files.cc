@@ -19,6 +19,7 @@
 #include "cfs/store/backups.h"
 #include "cfs/store/sqlite_open.h"
 #include "cfs/store/sqlite_store.h"
+#include "totem/core/text.h"
 #include "totem/host/durable_file.h"
 #include "totem/process/read_file.h"
 
@@ -189,8 +190,8 @@ TakeoverFiles::Problem TakeoverFiles::check_unused() const {
     // With a write-ahead log, which pmxcfs uses, a writer's lock looks like a reader's.
     holder.l_type = path_exists(config_db_ + "-wal") ? F_WRLCK : F_RDLCK;
     if (file.valid() && ::fcntl(file.get(), F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK) {
-        return "process " + std::to_string(holder.l_pid) + ", pmxcfs or sqlite3, holds " +
-               config_db_ + ": stop it first";
+        return totem::text("process {}, pmxcfs or sqlite3, holds {}: stop it first", holder.l_pid,
+                           config_db_);
     }
     return std::nullopt;
 }
