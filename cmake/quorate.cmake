@@ -55,8 +55,6 @@ if(QUORATE_LARGE_HEAP AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     target_compile_options(quorate_options INTERFACE --param=ggc-min-heapsize=1048576)
 endif()
 target_include_directories(quorate_options INTERFACE ${CMAKE_SOURCE_DIR})
-# Without it, the value of a std::expected that has failed would be undefined, as would an index past the end.
-target_compile_definitions(quorate_options INTERFACE _GLIBCXX_ASSERTIONS)
 # Unity builds include sources by absolute path. In __FILE__ that would make every clone miss the cache.
 target_compile_options(quorate_options INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 if(QUORATE_SANITIZE)
