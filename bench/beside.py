@@ -15,6 +15,8 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tests", "e2e"))
 import harness  # noqa: E402
+from corosync_conf import UDPU  # noqa: E402
+from lab import Cluster  # noqa: E402
 
 
 def parser(text, seconds, slices, nodes=True):
@@ -40,13 +42,13 @@ def ring(daemon, transport, options, token=3000):
     secauth = transport in ("knet", "sealed")
     if transport == "sealed":
         transport = "udpu" if daemon == harness.OURS else "knet"
-    cluster = harness.Cluster([daemon] * options.nodes, transport=transport, token=token,
-                              realtime=options.realtime, secauth=secauth)
+    cluster = Cluster([daemon] * options.nodes, UDPU, transport=transport, token=token, realtime=options.realtime,
+                      secauth=secauth)
     try:
         for node in cluster.nodes() if not options.cable else ():
             cluster.lab("offload", str(node), "on")
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 20 + 2 * options.nodes)
+        cluster.start_ring()
+        cluster.wait_members(cluster, 20 + 2 * options.nodes)
         yield cluster
     finally:
         cluster.close()
@@ -61,8 +63,7 @@ def both(transport, options):
 
 def processor_clock(cluster, node):
     """A function that gives the seconds for which the threads of a node's daemon have run, to the nanosecond."""
-    with open(os.path.join(cluster.state, "node%d.pid" % node)) as holder:
-        threads = "/proc/%s/root/proc/%d/task/*/schedstat" % (holder.read().strip(), cluster.pid(node))
+    threads = "/proc/%s/root/proc/%d/task/*/schedstat" % (cluster.holder("node%d" % node), cluster[node].totemd.pid())
     return lambda: sum(int(pathlib.Path(path).read_text().split()[0]) for path in glob.glob(threads)) / 1e9
 
 

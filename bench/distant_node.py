@@ -7,6 +7,7 @@ import subprocess
 
 import harness
 from delay_line import port_name
+from lab import Cluster
 from timeline import filter_frames, in_switch
 
 DELAY_LINE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "delay_line.py")
@@ -36,7 +37,7 @@ while True:
 """
 
 
-def move_away(cluster: harness.Cluster, round_trip_ms: float) -> None:
+def move_away(cluster: Cluster, round_trip_ms: float) -> None:
     """Delays UDP on all of the node's networks."""
     last = len(cluster.nodes())
     arguments = map(str, (last, round_trip_ms / 2, len(cluster.networks), last))
@@ -48,21 +49,21 @@ def move_away(cluster: harness.Cluster, round_trip_ms: float) -> None:
                                    for network in cluster.networks for way in ("iifname", "oifname")))
 
 
-def fill_queues(clusters: list[harness.Cluster], queue_ms: int) -> None:
+def fill_queues(clusters: list[Cluster], queue_ms: int) -> None:
     """Node 1 sends to the node over TCP, on all networks. Returns once each queue has overflowed."""
     for cluster in clusters:
         last = len(cluster.nodes())
-        sink = cluster.popen(last, "python3", "-c", SINK, str(PORT))
+        sink = cluster[last].popen("python3", "-c", SINK, str(PORT))
         assert sink.stdout.readline() == "ready\n"
         for network in cluster.networks:
             cluster.lab("network", str(network), "rate", str(last), str(MBIT), str(queue_ms))
             for _ in range(STREAMS):
-                cluster.lab("start", "1", "tcp", "python3", "-c", SOURCE, cluster.address(last, network), str(PORT))
+                cluster.lab("start", "1", "tcp", "python3", "-c", SOURCE, cluster[last].address(network), str(PORT))
     for cluster in clusters:
         for network in cluster.networks:
             harness.wait_for("a full queue", functools.partial(drops, cluster, network), 60)
 
 
-def drops(cluster: harness.Cluster, network: int) -> int:
+def drops(cluster: Cluster, network: int) -> int:
     command = in_switch(cluster, "tc", "-s", "-json", "qdisc", "show", "dev", port_name(network, len(cluster.nodes())))
     return int(json.loads(subprocess.check_output(command))[0]["drops"])

@@ -7,6 +7,8 @@ from collections.abc import Iterator
 
 import harness
 import pmxcfs_db
+from corosync_conf import UDPU
+from lab import Cluster
 
 GUEST = "nodes/node1/qemu-server/%d.conf"
 CONFIG = """agent: 1
@@ -29,22 +31,22 @@ vmgenid: 9b7e4c10-52a8-4f6d-b3e1-6a2d8c0f5e97
 """
 
 
-def start(lab: harness.Cluster, program: str, folder: str, guests: int) -> None:
+def start(lab: Cluster, program: str, folder: str, guests: int) -> None:
     pmxcfs_db.write(folder + "/config.db",
                     [(GUEST % guest, CONFIG.format(guest).encode()) for guest in range(100, 100 + guests)])
-    lab.run(1, "mount", "--mkdir", "--bind", folder, "/var/lib/pve-cluster")
+    lab[1].run("mount", "--mkdir", "--bind", folder, "/var/lib/pve-cluster")
     lab.lab("start", "1", "files", program, "-f", "-l")
-    harness.wait_for("the files", lambda: lab.run(1, "sh", "-c", "echo >/etc/pve/nodes/ready && echo ok",
-                                                  check=False) == "ok\n", 60)
+    harness.wait_for("the files", lambda: lab[1].run("sh", "-c", "echo >/etc/pve/nodes/ready && echo ok",
+                                                     check=False) == "ok\n", 60)
 
 
 @contextlib.contextmanager
-def both(pmxcfs: str, guests: int) -> Iterator[list[harness.Cluster]]:
+def both(pmxcfs: str, guests: int) -> Iterator[list[Cluster]]:
     """The machine of cfsd, and that of pmxcfs."""
     with contextlib.ExitStack() as stack:
         labs = []
         for program in os.path.join(harness.BIN, "cfsd"), pmxcfs:
             folder = stack.enter_context(tempfile.TemporaryDirectory(dir="/var/tmp"))
-            labs.append(stack.enter_context(contextlib.closing(harness.Cluster([harness.OURS]))))
+            labs.append(stack.enter_context(contextlib.closing(Cluster(1, UDPU))))
             start(labs[-1], program, folder, guests)
         yield labs

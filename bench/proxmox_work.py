@@ -10,29 +10,30 @@ from typing import Any
 import harness
 import proxmox_load
 import proxmox_writer
+from lab import Cluster
 
 WORK = tuple(proxmox_writer.WORK)
 # What proxmox_writer.py has printed in one round, by "files" or "pmxcfs", and then by work.
 Round = dict[str, dict[str, Any]]
 
 
-def has_files(cluster: harness.Cluster) -> bool:
+def has_files(cluster: Cluster) -> bool:
     return bool(cluster.daemons[1] == harness.OURS)
 
 
-def one_round(cluster: harness.Cluster, options: argparse.Namespace) -> Round:
-    return {kind: json.loads(cluster.run(options.on, "python3", proxmox_writer.__file__, kind, str(options.seconds),
-                                         *options.work, timeout=600 + len(WORK) * options.seconds))
+def one_round(cluster: Cluster, options: argparse.Namespace) -> Round:
+    return {kind: json.loads(cluster[options.on].run("python3", proxmox_writer.__file__, kind, str(options.seconds),
+                                                     *options.work, timeout=600 + len(WORK) * options.seconds))
             for kind in (("files", "pmxcfs") if has_files(cluster) else ("pmxcfs",))}
 
 
-def start_load(cluster: harness.Cluster) -> None:
-    for node in cluster.nodes():
+def start_load(cluster: Cluster) -> None:
+    for node in cluster:
         cluster.lab("start", str(node), "load", "python3", proxmox_load.__file__, "agent", "scheduler",
                     *["manager"] * (node == 1))
 
 
-def show_load(system: str, cluster: harness.Cluster) -> None:
+def show_load(system: str, cluster: Cluster) -> None:
     steps = collections.Counter(line.partition(" ")[2] for line in cluster.log_of("load").splitlines())
     print("HA and scheduler on %s: %s. A lock that timed out is ETIME.\n" % (
         system, ", ".join("%s %d" % each for each in sorted(steps.items()))))
@@ -61,7 +62,7 @@ def show(rounds: list[dict[str, Round]], nodes: int, options: argparse.Namespace
     print(flush=True)
 
 
-def compare(clusters: dict[str, harness.Cluster], options: argparse.Namespace) -> None:
+def compare(clusters: dict[str, Cluster], options: argparse.Namespace) -> None:
     """Clusters with a distant node mostly wait, so they work at the same time. On a LAN they take turns."""
     loaded = {system: cluster for system, cluster in clusters.items() if options.queue and has_files(cluster)}
     for cluster in loaded.values():

@@ -10,6 +10,7 @@ from collections.abc import Callable
 
 import harness
 import proxmox_writer
+from lab import Cluster
 
 Times = dict[str, float]  # in ms, by work
 # Long enough for many checkpoints of the databases, and to get past the first hundred changes of each file, which
@@ -39,24 +40,23 @@ def objection(options: argparse.Namespace) -> str:
     return ""
 
 
-def start(cluster: harness.Cluster, path: str) -> None:
+def start(cluster: Cluster, path: str) -> None:
     nodes = cluster.nodes()
     for node in nodes:
         # pmxcfs needs the address of its host name.
-        cluster.write(node, "/etc/hosts", "".join("%s node%d\n" % (cluster.address(each), each) for each in nodes))
-        cluster.lab("start", str(node), "pmxcfs%d" % node, path, "-f")
+        node.write("/etc/hosts", "".join("%s node%d\n" % (each.address(), each) for each in nodes))
+        node.spawn("pmxcfs", path, "-f")
     for node in nodes:
-        harness.wait_for("pmxcfs of node %d has met all others" % node, lambda: cluster.run(
-            node, "sh", "-c", "cd /etc/pve && test -e .members && echo >ready && cat .members",
+        harness.wait_for("pmxcfs of node %d has met all others" % node, lambda: node.run(
+            "sh", "-c", "cd /etc/pve && test -e .members && echo >ready && cat .members",
             check=False).count('"online": 1') == len(nodes), 60)
 
 
-def measure(cluster: harness.Cluster, replace: Callable[[int, float], dict[str, float]],
-            options: argparse.Namespace) -> Times:
+def measure(cluster: Cluster, replace: Callable[[int, float], dict[str, float]], options: argparse.Namespace) -> Times:
     os.sync()  # what the previous cluster has left
     replace(max(options.writers), WARM_UP_SECONDS)  # also makes the directories, and fills the log of the database
-    runs = json.loads(cluster.run(options.on, "python3", proxmox_writer.__file__, "mount", str(options.seconds),
-                                  *options.work, timeout=600 + len(options.work) * options.seconds))
+    runs = json.loads(cluster[options.on].run("python3", proxmox_writer.__file__, "mount", str(options.seconds),
+                                              *options.work, timeout=600 + len(options.work) * options.seconds))
     times = {work: statistics.median(run["times"]) for work, run in runs.items()}
     for writers in options.writers:
         times["replace, %d at once" % writers] = 1000 / replace(writers, WRITERS_SECONDS)["rate"]

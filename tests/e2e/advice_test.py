@@ -15,7 +15,9 @@ import unittest
 import changes
 import harness
 import health_lab
-from health_lab import kind_of, ongoing
+from health_lab import (expect_finding, explain, explanation, health_cluster, kind_of, ongoing,
+                        systemctl, until, wait_healthy)
+from lab import ClusterTest
 from machines import CONF, SHARED_CONF, TOOLS
 
 MOST_COMMANDS = 3  # on one node, in each half of a row
@@ -67,72 +69,72 @@ def covering(outages):
     return chosen
 
 
-class Outages(health_lab.HealthTest):
+class Outages(ClusterTest):
     def build(self, row):
-        self.row, self.tool, self.written = row, row.tool, []
-        lab = self.start(row.count, spare=int(bool(row.device)), daemons=())
+        self.row, self.written = row, []
+        lab = health_cluster(self, row.count, spare=int(bool(row.device)), daemons=(), explainer=row.tool)
         self.arbiter = row.count + 1
         # Proxmox VE's setting would end the other outages of the files without a command.
         quorum = "files_follow_quorum: %s\n" % ("no" if row.device == "kept" else "yes")
         quorum += "two_node: 1\n" * (row.rule == "two_node")
         if row.device:
             changes.install_device_programs(lab)
-            quorum += DEVICE % ("votes: 1\n" * (row.rule == "ffsplit"), lab.address(self.arbiter), row.rule)
-        for node in self.nodes:
-            lab.write(node, CONF, changes.config_text(row.count, "knet", 3000).replace(
-                "votequorum\n", "votequorum\n" + quorum))
+            quorum += DEVICE % ("votes: 1\n" * (row.rule == "ffsplit"), lab[self.arbiter].address(), row.rule)
+        for node in lab.listed:
+            node.write(CONF,
+                       changes.config_text(row.count, "knet", 3000).replace("votequorum\n", "votequorum\n" + quorum))
         if row.tool == "totemctl":  # the programs look for cfsd beside themselves
             copies = [shutil.copy(harness.client(name), lab.state) for name in ("totemd", "totemctl")]
-            for node in self.nodes:
-                lab.shell(node, "cd %s; rm cfsd pvecm; ln -sf %s ." % (TOOLS, " ".join(copies)))
-        self.boot(lab.nodes())
-        self.wait_healthy()
+            for node in lab.listed:
+                node.shell("cd %s; rm cfsd pvecm; ln -sf %s ." % (TOOLS, " ".join(copies)))
+        self.start_units(lab.nodes())
+        wait_healthy(lab)
 
-    def boot(self, machines):
+    def start_units(self, machines):
         if self.arbiter in machines:
-            self.lab.shell(self.arbiter, "mkdir -p /run/corosync-qnetd; corosync-qnetd -s off <&- &>/dev/null")
+            self.lab[self.arbiter].shell("mkdir -p /run/corosync-qnetd; corosync-qnetd -s off <&- &>/dev/null")
         nodes = [node for node in machines if node != self.arbiter]
         for node in nodes:
-            self.systemctl(node, "start", "totemd", *["cfsd"] * (self.tool == "pvecm"))
+            systemctl(self.lab[node], "start", "totemd", *["cfsd"] * (self.lab.explainer == "pvecm"))
         for node in nodes:
             self.start_device(node)
 
     def start_device(self, node):
         """As systemd does after each start of totemd. It fails once the file has no device."""
         if self.row.device:
-            self.until("totemd", node, lambda: self.lab.members(node))
-            self.lab.attempt(node, "systemctl", "start", "corosync-qdevice")
+            until(self.lab[node], "totemd", lambda: self.lab[node].members())
+            self.lab[node].attempt("systemctl", "start", "corosync-qdevice")
 
-    def power_off(self, machines):
+    def crash(self, machines):
         self.cut_off(machines)  # so that all go at the same moment
         for machine in machines:
-            self.lab.shell(machine, """cd /run; kill -KILL $(awk 1 $(ls corosync.pid cfsd.pid corosync-q*/*.pid))
+            self.lab[machine].shell("""cd /run; kill -KILL $(awk 1 $(ls corosync.pid cfsd.pid corosync-q*/*.pid))
                                        rm -rf cfsd.backlog totemd.* corosync-q*""")
-        self.lab.lab("heal")
+        self.lab.heal()
 
     def cut_off(self, machines):
         self.lab.lab("partition", *map(str, machines),
-                     ",".join(str(other) for other in self.lab.nodes() if other not in machines))
+                     ",".join(str(other) for other in self.lab if other not in machines))
 
     def works(self, node):
         """Whether the node has quorum and, with cfsd, gets a write acknowledged."""
-        if self.tool == "totemctl":
-            return self.explain(node)["quorate"]
+        if self.lab.explainer == "totemctl":
+            return explain(self.lab[node])["quorate"]
         name = "note-%d-of-node%d" % (len(self.written), node)
         script = "cd /etc/pve; echo {0} >latest; echo {0} >{0}; sync {0}".format(name)
-        if not self.lab.files_status(node).get("writable") or self.lab.attempt(node, "sh", "-ec", script)[0]:
+        if not self.lab[node].status().get("writable") or self.lab[node].attempt("sh", "-ec", script)[0]:
             return False
         self.written.append(name)
         return True
 
     def wait_apart(self, nodes):
-        self.until("a ring of %s" % nodes, nodes[-1],
-                   lambda: (self.lab.members(nodes[-1]) or [()])[-1] == tuple(nodes), 90)
+        until(self.lab[nodes[-1]],
+              "a ring of %s" % nodes, lambda: (self.lab[nodes[-1]].members() or [()])[-1] == tuple(nodes), 90)
 
     def advice(self, nodes, away):
         """The first remedy that can be followed, as (machine, command) for each step."""
         for node in nodes:
-            for remedy in filter(None, map(health_lab.decided, ongoing(self.explain(node)))):
+            for remedy in filter(None, map(health_lab.decided, ongoing(explain(self.lab[node])))):
                 steps = [(step["node"] or self.arbiter, step["command"]) for step in remedy["steps"]]
                 if_off = remedy["condition"].endswith("node is off")
                 if (away or not if_off) and not any(machine in away + [self.arbiter] for machine, _ in steps):
@@ -160,7 +162,7 @@ class Outages(health_lab.HealthTest):
         try:
             harness.wait_for("the end of the trouble, with no command run twice", reached, 300)
         except AssertionError as error:
-            self.fail("%s\nafter %s\n%s" % (error, done, "\n".join(map(self.text, nodes))))
+            self.fail("%s\nafter %s\n%s" % (error, done, "\n".join(explanation(self.lab[node]) for node in nodes)))
         # Only a false answer leaves a corosync.conf among the saved changes, and it costs one command more.
         counts = collections.Counter(node for node, command in done
                                      if self.row.loss != "cut" or "conflict dismiss" not in command)
@@ -169,11 +171,11 @@ class Outages(health_lab.HealthTest):
 
     def run_step(self, node, command, must_ask):
         """Returns the command that this one names as the next, if any."""
-        if must_ask and self.tool == "pvecm":  # corosync's tools never ask, so there the condition must do
-            status, out, err = self.lab.attempt(node, "bash", "-c", command, typed="no\n")
+        if must_ask and self.lab.explainer == "pvecm":  # corosync's tools never ask, so there the condition must do
+            status, out, err = self.lab[node].attempt("bash", "-c", command, typed="no\n")
             self.assertTrue(status and "(yes/no)" in out + err, "%s has not asked: %s" % (command, out + err))
             self.assertFalse(self.works(node))
-        status, out, err = self.lab.attempt(node, "bash", "-c", command, typed="yes\n")
+        status, out, err = self.lab[node].attempt("bash", "-c", command, typed="yes\n")
         # The corosync.conf of the side that lost cannot be restored.
         if re.findall(r"^skipped: (\S+)", out, re.M) == [SHARED_CONF]:
             return re.search("stays saved until: (.*)", out)[1]
@@ -186,83 +188,84 @@ class Outages(health_lab.HealthTest):
         # These tell of what has happened, and only time ends them.
         reports = health_lab.OF_THE_MACHINE | {"long_gap"} | ({"override_kept"} if self.diverged else set())
         return all(finding["cause"] in reports or kind_of(finding).endswith("/repeated")
-                   for node in self.nodes for finding in ongoing(self.explain(node)))
+                   for node in self.lab.listed for finding in ongoing(explain(node)))
 
     @harness.long_only
     def test_a_majority_asks_before_it_leaves_the_device_to_another_node(self):
         self.build(Row("pvecm", 3, "lms", "kept", 2, "cut"))
-        self.lab.lab("partition", "1", "2,3")
+        self.lab.partition([1], [2, 3])
         self.lab.wait_members([2, 3], 60)
-        self.assertIn("If node1 is switched off", self.lab.attempt(3, "pvecm", "qdevice", "remove")[2])
-        self.assertIn("device {", self.lab.run(3, "cat", CONF))
+        self.assertIn("If node1 is switched off", self.lab[3].attempt("pvecm", "qdevice", "remove")[2])
+        self.assertIn("device {", self.lab[3].read(CONF))
 
     def play(self, row):
         self.build(row)
-        others, survivors = self.nodes[:-row.survivors], self.nodes[-row.survivors:]
+        others, survivors = self.lab.listed[:-row.survivors], self.lab.listed[-row.survivors:]
         away, last = others + [self.arbiter] * (row.device == "lost"), survivors[-1]
-        self.until("a first write", last, lambda: self.works(last))
+        until(self.lab[last], "a first write", lambda: self.works(last))
         if row.loss == "cut":
-            self.lab.lab("partition", ",".join(map(str, away)), ",".join(map(str, survivors)))
+            self.lab.partition(away, survivors)
         else:
-            self.power_off(away if row.loss == "off" else survivors)
+            self.crash(away if row.loss == "off" else survivors)
         self.diverged = False
         if row.loss != "off":
             self.wait_apart(others)
-            self.until("the comparison of the files", 1, lambda: self.lab.files_status(1).get("obstacle") != "exchange")
+            until(self.lab[1],
+                  "the comparison of the files", lambda: self.lab[1].status().get("obstacle") != "exchange")
             self.diverged = self.works(1)
         if row.loss == "stale":
-            self.power_off(away)
-            self.boot(survivors)
+            self.crash(away)
+            self.start_units(survivors)
         self.wait_apart(survivors)
         way_out = self.obey([last], away, lambda: self.works(last))
 
         if row.loss == "cut":
-            self.lab.lab("heal")
+            self.lab.heal()
         else:
-            self.boot(away)
-        way_back = self.obey(self.nodes[::-1], [], self.is_healthy)
+            self.start_units(away)
+        way_back = self.obey(self.lab.listed[::-1], [], self.is_healthy)
         harness.record("advice", self.id().split(".test_")[1], "out: %s back: %s" % (way_out, way_back))
-        for node, name in itertools.product(self.nodes, self.written):
-            self.until(name, node, lambda: self.lab.attempt(node, "cat", "/etc/pve/" + name)[1] == name + "\n")
+        for node, name in itertools.product(self.lab.listed, self.written):
+            until(self.lab[node], name, lambda: self.lab[node].attempt("cat", "/etc/pve/" + name)[1] == name + "\n")
 
 
-class DroppedProvider(health_lab.HealthTest):
+class DroppedProvider(ClusterTest):
     DROP = "/^quorum {/,/^}/d; s/config_version: 1/config_version: 2/"
     LINE = "provider: corosync_votequorum"
 
     def restart_all(self, script):
-        for node in self.nodes:
-            self.lab.run(node, "sed", "-i", script, CONF)
-            self.systemctl(node, "stop", "totemd")
-        for node in self.nodes:
-            self.systemctl(node, "start", "totemd")
+        for node in self.lab.listed:
+            node.run("sed", "-i", script, CONF)
+            systemctl(node, "stop", "totemd")
+        for node in self.lab.listed:
+            systemctl(node, "start", "totemd")
 
     def check_advice(self):
         self.restart_all(self.DROP)
-        self.assertIn(self.LINE, self.expect(1, "no_quorum_provider")["advice"])
-        self.assertNotIn("has quorum", self.text(1))
+        self.assertIn(self.LINE, expect_finding(self.lab[1], "no_quorum_provider")["advice"])
+        self.assertNotIn("has quorum", explanation(self.lab[1]))
         self.restart_all("s/config_version: 2/config_version: 3/; $a quorum {\\n%s\\n}" % self.LINE)
-        self.wait_healthy()
+        wait_healthy(self.lab)
 
     def test_with_cfsd(self):
-        lab = self.start(2)
-        lab.shell(1, "sed '%s' %s >/run/new" % (self.DROP, CONF))
+        lab = health_cluster(self, 2)
+        lab[1].shell("sed '%s' %s >/run/new" % (self.DROP, CONF))
         for words in ["check"], ["apply"], ["apply", "-force"], ["apply", "-offline"]:
-            status, out, err = lab.attempt(1, "pvecm", "config", *words, "/run/new")
+            status, out, err = lab[1].attempt("pvecm", "config", *words, "/run/new")
             self.assertEqual((status, self.LINE in out + err), (255, True), out + err)
-        lab.shell(1, "cp /run/new /etc/pve/corosync.conf")
-        harness.wait_text("cfsd's log", lambda: lab.daemon_log(2, "cfsd"), "drops the quorum provider", 45)
-        self.assertIn(self.LINE, lab.run(2, "cat", CONF))
+        lab[1].shell("cp /run/new /etc/pve/corosync.conf")
+        harness.wait_text("cfsd's log", lambda: lab[2].cfsd.log(), "drops the quorum provider", 45)
+        self.assertIn(self.LINE, lab[2].read(CONF))
         self.check_advice()
 
     def test_without_cfsd(self):
-        self.start(2, daemons=("totemd",)).run(1, "sed", "-i", self.DROP, CONF)
-        self.expect(1, "no_quorum_provider/dropped")
+        health_cluster(self, 2, daemons=("totemd",))[1].run("sed", "-i", self.DROP, CONF)
+        expect_finding(self.lab[1], "no_quorum_provider/dropped")
         self.check_advice()
 
     def test_a_ring_that_never_had_one_is_healthy(self):
-        self.start(2, daemons=("totemd",), edit="/provider/d")
-        self.wait_healthy()
+        health_cluster(self, 2, daemons=("totemd",), edit="/provider/d")
+        wait_healthy(self.lab)
 
 
 for each in covering(list(filter(is_outage, rows()))):

@@ -6,7 +6,6 @@ import os
 import pwd
 import subprocess
 
-import files
 import harness
 import pve2_client as pve2
 from harness import wait_for
@@ -17,26 +16,24 @@ RRD = os.path.join(harness.BUILD, "rrd")
 RRD_FILES = "/var/lib/rrdcached/db"
 
 
-def start_rrdcached(lab, node):
+def start_rrdcached(node):
     subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), RRD, "rrd"], check=True)
-    lab.run(node, "mkdir", "-p", RRD_FILES)
-    lab.lab("start", str(node), "rrdcached%d" % node, RRD + "/usr/bin/rrdcached", "-g", "-B", "-F",
-            "-b", RRD_FILES, "-l", "unix:/run/rrdcached.sock", "-p", "/run/rrdcached.pid")
-    wait_for("rrdcached", lambda: "rrdcached.sock" in lab.run(node, "ls", "/run"), 60)
+    node.run("mkdir", "-p", RRD_FILES)
+    node.spawn("rrdcached", RRD + "/usr/bin/rrdcached", "-g", "-B", "-F", "-b", RRD_FILES,
+               "-l", "unix:/run/rrdcached.sock", "-p", "/run/rrdcached.pid")
+    wait_for("rrdcached", lambda: "rrdcached.sock" in node.run("ls", "/run"), 60)
 
 
-def install_package(lab, node, name, version):
+def install_package(node, name, version):
     """cfsd learns the version of Proxmox VE from dpkg's database. This becomes its only package."""
-    lab.write(node, "/var/lib/dpkg/status",
-              "Package: %s\nStatus: install ok installed\nVersion: %s\n" % (name, version))
+    node.write("/var/lib/dpkg/status", "Package: %s\nStatus: install ok installed\nVersion: %s\n" % (name, version))
 
 
 class Client:
     """One connection on a node. A call sends a request and returns the reply."""
 
-    def __init__(self, lab, node, user=ROOT, buffer_bytes=pve2.BUFFER_BYTES):
-        self.child = lab.popen(node, "python3", pve2.__file__, *map(str, (*user, buffer_bytes)),
-                               stdin=subprocess.PIPE)
+    def __init__(self, node, user=ROOT, buffer_bytes=pve2.BUFFER_BYTES):
+        self.child = node.popen("python3", pve2.__file__, *map(str, (*user, buffer_bytes)), stdin=subprocess.PIPE)
         self.result()
 
     def result(self):
@@ -66,31 +63,22 @@ class Client:
         self.child.stdin.close()
 
 
-class ApiTest(files.FilesTest):
-    def connect(self, *words):
-        client = Client(self.lab, *words)
-        self.addCleanup(client.close)
-        return client
+def wait_reply(client, request, reply):
+    wait_for("the reply %r to %r" % (reply[1][:100] or reply[0], request[1].replace(b"\0", b"")),
+             lambda: client(request) == reply, 15)
 
-    def wait_reply(self, client, request, reply):
-        wait_for("the reply %r to %r" % (reply[1][:100] or reply[0], request[1].replace(b"\0", b"")),
-                 lambda: client(request) == reply, 15)
 
-    def start_rrdcached(self, node):
-        start_rrdcached(self.lab, node)
+def rrdtool(node, *words):
+    return node.run(RRD + "/usr/bin/rrdtool", *words, check=False)
 
-    def rrdtool(self, node, *words):
-        return self.lab.run(node, RRD + "/usr/bin/rrdtool", *words, check=False)
 
-    def wait_rrd(self, node, name, sample_time, values):
-        """Until rrdcached has this sample as the newest of that file."""
-        def last():
-            self.rrdtool(node, "flushcached", "-d", "unix:/run/rrdcached.sock", RRD_FILES + "/" + name)
-            return self.rrdtool(node, "lastupdate", RRD_FILES + "/" + name)
-        harness.wait_text("%s on node %d" % (name, node), last, "%s: %s\n" % (sample_time, values))
+def wait_rrd(node, name, sample_time, values):
+    """Until rrdcached has this sample as the newest of that file."""
+    def last():
+        rrdtool(node, "flushcached", "-d", "unix:/run/rrdcached.sock", RRD_FILES + "/" + name)
+        return rrdtool(node, "lastupdate", RRD_FILES + "/" + name)
+    harness.wait_text("%s on node %d" % (name, node), last, "%s: %s\n" % (sample_time, values))
 
-    def install_proxmox(self, node, version):
-        install_package(self.lab, node, "pve-manager", version)
 
-    def signal_rrdcached(self, node, number):
-        self.lab.run(node, "kill", "-%d" % number, self.lab.run(node, "cat", "/run/rrdcached.pid").strip())
+def signal_rrdcached(node, number):
+    node.run("kill", "-%d" % number, node.read("/run/rrdcached.pid").strip())

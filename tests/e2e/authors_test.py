@@ -9,8 +9,10 @@ import unittest
 
 import files
 import harness
+from corosync_conf import UDPU
 from files import MOUNT, STATE
-from harness import OURS, wait_for
+from harness import wait_for
+from lab import ClusterTest
 
 GUEST = "nodes/node1/qemu-server/100.conf"
 PASSWORD = "hunter2secret"
@@ -109,7 +111,7 @@ def author(program, login="root", user=None, task=None):
     return {"program": program, "login": login, "user": user, "task": task}
 
 
-class AuthorsTest(files.FilesTest):
+class AuthorsTest(ClusterTest):
     def setUp(self):
         with open("/proc/self/loginuid") as file:
             if file.read() != "4294967295":  # the labs would inherit it
@@ -123,7 +125,7 @@ class AuthorsTest(files.FilesTest):
             self.skipTest("this host lets no process change its loginuid")
 
     def changes(self, node, *words):
-        return json.loads(self.pvecm(node, "log", "-json", "-limit", "0", *words))["changes"]
+        return json.loads(self.lab[node].pvecm("log", "-json", "-limit", "0", *words))["changes"]
 
     def wait_authors(self, node, words, wanted):
         """Of the newest changes. A note follows its change within a tenth of a second."""
@@ -137,12 +139,12 @@ class AuthorsTest(files.FilesTest):
     def check(self, script, path, *wanted):
         """Runs the script on node 1, and asks node 2."""
         with self.subTest(script):
-            self.in_mount(1, script)
-            self.spread(1, 2)
+            self.lab[1].in_mount(script)
+            self.lab.spread(1, 2)
             self.wait_authors(2, [path], list(wanted))
 
     def work(self, task, user, path, text):
-        self.lab.run(1, "perl", "-e", WORKER, title(task, user), MOUNT + "/" + path, text)
+        self.lab[1].run("perl", "-e", WORKER, title(task, user), MOUNT + "/" + path, text)
 
 
 class ThreeNodes(AuthorsTest):
@@ -157,7 +159,8 @@ class ThreeNodes(AuthorsTest):
         self.check("mv b c", MOUNT, author("mv"), author("mv"))
         self.check("mkdir d; cp a d; mv d e", "e", author("mv"))
         self.check("rm c", "c", author("rm"))
-        self.shell(1, "printf '#!/bin/sh\\ndate >/etc/pve/a\\n' >/run/nightly-clean-up.sh; chmod +x /run/nightly*")
+        self.lab[1].run("sh", "-ec",
+                        "printf '#!/bin/sh\\ndate >/etc/pve/a\\n' >/run/nightly-clean-up.sh; chmod +x /run/nightly*")
         self.check(LOGIN + "/run/nightly-clean-up.sh", "a", author("nightly-clean-u", "www-data"))
         self.assertEqual(len(self.changes(2, "-by", "nightly-clean-up.sh")), 1)
         self.check("set -C; echo left >left.tmp.$$; sleep 2", MOUNT, author("sh"))
@@ -165,35 +168,34 @@ class ThreeNodes(AuthorsTest):
         self.check("%s backup /run/saved; echo 2 >a; %s restore -yes /run/saved a" % (harness.PVECM, harness.PVECM),
                    "a", author("pvecm restore"), author("sh"))
         self.check("printf 'o\\033[2J\\nd\\377' >/proc/self/comm; echo 3 >a", "a", author("o\033[2J\nd\ufffd"))
-        self.assertRegex(self.pvecm(2, "log", "a", "-limit", "1"), r"a@\d+  \(2 bytes\)  by root, o\\x1b\[2J\\x0ad")
+        self.assertRegex(self.lab[2].pvecm("log", "a", "-limit", "1"), r"a@\d+  \(2 bytes\)  by root, o\\x1b\[2J\\x0ad")
 
     def write_from_outside(self, text):
         """This process has no number in the pid namespace of cfsd."""
-        with open(os.path.join(self.lab.state, "node1.pid")) as holder:
-            root = "/proc/%d/root" % int(holder.read())
+        root = "/proc/%s/root" % self.lab.holder("node1")
         with open(root + MOUNT + "/a", "w") as file:
             file.write(text)
 
     def a_caller_from_outside_is_unknown(self):
         self.write_from_outside("outside")
-        self.assertRegex(self.pvecm(1, "log", "a", "-limit", "1"), r"\(7 bytes\)  by unknown\n")
+        self.assertRegex(self.lab[1].pvecm("log", "a", "-limit", "1"), r"\(7 bytes\)  by unknown\n")
 
     def proxmox(self):
-        self.in_mount(1, "mkdir -p nodes/node1/qemu-server nodes/node2/qemu-server firewall")
+        self.lab[1].in_mount("mkdir -p nodes/node1/qemu-server nodes/node2/qemu-server firewall")
         self.work("qmcreate", "anna@pve", GUEST, "memory: 0\n")
-        self.in_mount(1, "python3 -c \"%s\" %s %s" % (DAEMON, os.path.dirname(files.__file__), PASSWORD))
-        self.spread(1, 2, 3)
+        self.lab[1].in_mount("python3 -c \"%s\" %s %s" % (DAEMON, os.path.dirname(files.__file__), PASSWORD))
+        self.lab.spread(1, 2, 3)
         daemon = "pvedaemon worke"
         self.wait_authors(2, [], [*[author(daemon)] * 3, author(daemon, user="ops@pve!token"), author("sh"),
                                   author("task UPID:node1", user="anna@pve", task="qmcreate")])
-        self.lab.run(1, "perl", "-e", WORKER, "task UPID:node1 -password " + PASSWORD, MOUNT + "/forged", "x")
-        self.in_mount(1, "sh -c 'echo 1 >firewall/100.fw' %s; mv %s nodes/node2/qemu-server" % (PASSWORD, GUEST))
-        self.spread(1, 2, 3)
+        self.lab[1].run("perl", "-e", WORKER, "task UPID:node1 -password " + PASSWORD, MOUNT + "/forged", "x")
+        self.lab[1].in_mount("sh -c 'echo 1 >firewall/100.fw' %s; mv %s nodes/node2/qemu-server" % (PASSWORD, GUEST))
+        self.lab.spread(1, 2, 3)
         self.wait_authors(2, ["forged"], [author("task UPID:node1")])
-        self.assertIn("  by anna@pve, task qmcreate\n", self.pvecm(2, "log", "-guest", "100"))
+        self.assertIn("  by anna@pve, task qmcreate\n", self.lab[2].pvecm("log", "-guest", "100"))
         for node in 1, 2:
-            self.assertNotIn(PASSWORD, self.pvecm(node, "log", "-limit", "0", "-json") + self.log(node))
-            self.assertEqual(self.lab.run(node, "grep", "-rl", PASSWORD, STATE, check=False), "")
+            self.assertNotIn(PASSWORD, self.lab[node].pvecm("log", "-limit", "0", "-json") + self.lab[node].cfsd.log())
+            self.assertEqual(self.lab[node].run("grep", "-rl", PASSWORD, STATE, check=False), "")
 
     def questions_combine(self):
         def actions(*words):
@@ -205,15 +207,15 @@ class ThreeNodes(AuthorsTest):
         self.assertEqual(actions("-guest", "100", "-by", "ops@pve", "-since", "1h", "nodes"), ["changed /" + GUEST])
         self.assertEqual(actions("-by", "qmcreate"), actions("-by", "anna"))
         self.assertEqual(actions("-since", "yesterday", "-until", "today"), actions())
-        self.assertEqual(self.pvecm(3, "log", "c", "-until", "1d"), "No such changes are recorded.\n")
-        self.assertIn("has no history", self.pvecm(3, "log", "typo", "-since", "1d", status=1))
+        self.assertEqual(self.lab[3].pvecm("log", "c", "-until", "1d"), "No such changes are recorded.\n")
+        self.assertIn("has no history", self.lab[3].pvecm("log", "typo", "-since", "1d", status=1))
         self.assertEqual(actions("-since", "-1h", "-until", "now"), actions())
-        self.assertIn("is no time. Examples: 2027-01-05", self.pvecm(3, "log", "-since", "last night", status=255))
-        self.assertIn("is before -since", self.pvecm(3, "log", "-since", "1h", "-until", "2h", status=255))
+        self.assertIn("is no time. Examples: 2027-01-05", self.lab[3].pvecm("log", "-since", "last night", status=255))
+        self.assertIn("is before -since", self.lab[3].pvecm("log", "-since", "1h", "-until", "2h", status=255))
 
     def sixteen_programs_at_once(self):
-        self.in_mount(1, "mkdir crowd; python3 -c \"%s\"" % CROWD)
-        self.spread(1, 2, 3)
+        self.lab[1].in_mount("mkdir crowd; python3 -c \"%s\"" % CROWD)
+        self.lab.spread(1, 2, 3)
         wait_for("all authors", lambda: all(change["author"] for change in self.changes(3, "crowd")), 10)
         changes = self.changes(3, "crowd")
         self.assertEqual(len(changes), 16 * 3 * 2)
@@ -223,26 +225,26 @@ class ThreeNodes(AuthorsTest):
     def a_script_asks_at_once(self):
         """Only a very busy machine may take longer than pvecm waits."""
         script = "for i in $(seq 20); do echo $i >quick; done; %s log quick -node node2 -limit 1" % harness.PVECM
-        self.assertLess(sum("by unknown" in self.in_mount(1, script) for _ in range(6)), 3)
+        self.assertLess(sum("by unknown" in self.lab[1].in_mount(script) for _ in range(6)), 3)
 
     def the_authors_node_is_dead(self):
-        self.in_mount(1, "for i in $(seq 30); do echo $i >a; done; kill $(pgrep -x cfsd)")
-        wait_for("the end of cfsd", lambda: self.pid(1) is None, 10)
+        self.lab[1].in_mount("for i in $(seq 30); do echo $i >a; done; kill $(pgrep -x cfsd)")
+        wait_for("the end of cfsd", lambda: self.lab[1].cfsd.pid() is None, 10)
         self.wait_authors(3, ["a"], [author("sh")] * 30)
-        self.in_mount(2, "rm a")
-        self.start(1)
-        self.wait_writable([1])
-        self.in_mount(1, "cp e/a a")
+        self.lab[2].in_mount("rm a")
+        self.lab[1].mount()
+        self.lab.wait_writable([1], 20)
+        self.lab[1].in_mount("cp e/a a")
         self.wait_authors(1, ["a", "-node", "01"], [author("cp"), None, author("sh")])
         self.wait_authors(1, ["a"], [author("cp"), author("rm"), author("sh")])
         self.wait_authors(3, ["a"], [author("cp")])
-        self.kill(1)
-        self.stop(3)
-        self.start(3)
+        self.lab[1].cfsd.kill()
+        self.lab[3].cfsd.stop()
+        self.lab[3].mount()
         self.wait_authors(3, ["a"], [author("cp"), author("rm"), author("sh")])
 
     def test_authors(self):
-        self.ring([OURS] * 3)
+        self.cluster(3, UDPU)
         self.everyday_programs()
         self.a_caller_from_outside_is_unknown()
         self.proxmox()
@@ -253,22 +255,22 @@ class ThreeNodes(AuthorsTest):
 
     def moment(self):
         """A time after all changes so far, which has come."""
-        now = int(self.shell(1, "date +%s"))
-        wait_for("the next second", lambda: int(self.shell(1, "date +%s")) > now, 5)
-        return self.shell(1, "date -d @%d '+%%F %%T'" % (now + 1)).strip()
+        now = int(self.lab[1].run("sh", "-ec", "date +%s"))
+        wait_for("the next second", lambda: int(self.lab[1].run("sh", "-ec", "date +%s")) > now, 5)
+        return self.lab[1].run("sh", "-ec", "date -d @%d '+%%F %%T'" % (now + 1)).strip()
 
     def test_a_diff_names_what_it_cannot_show(self):
-        self.ring([OURS] * 3)
-        self.in_mount(1, "mkdir -p d priv; for f in d/edited d/removed undone closed old priv/key; do echo 1 >$f; done")
+        lab = self.cluster(3, UDPU)
+        lab[1].in_mount("mkdir -p d priv; for f in d/edited d/removed undone closed old priv/key; do echo 1 >$f; done")
         since = self.moment()
-        self.assertIn("Nothing differs from " + since, self.pvecm(1, "diff", "-since", since))
-        self.stop(3)
-        self.in_mount(1, """echo 2 >d/edited; echo 3 >d/edited; rm d/removed; echo 4 >d/new; echo 2 >undone
+        self.assertIn("Nothing differs from " + since, lab[1].pvecm("diff", "-since", since))
+        lab[3].cfsd.stop()
+        lab[1].in_mount("""echo 2 >d/edited; echo 3 >d/edited; rm d/removed; echo 4 >d/new; echo 2 >undone
             echo 1 >undone; echo 5 >brief; rm brief; echo secret >priv/key; : >empty; sleep 2; chmod 600 closed
             mv old moved""")
 
         def diff(node, *words):
-            found = json.loads(self.pvecm(node, "diff", "-json", "-since", since, *words))
+            found = json.loads(lab[node].pvecm("diff", "-json", "-since", since, *words))
             return ({each["to"]["path"]: each["diff"].split("@@\n")[1] for each in found["files"]},
                     {each["path"]: each["reason"] for each in found["not_shown"]})
         below = {"/d/edited": "-1\n+3\n", "/d/new": "+4\n", "/d/removed": "-1\n"}
@@ -276,103 +278,103 @@ class ThreeNodes(AuthorsTest):
                                    {"/closed": "mode", "/empty": "empty", "/priv/key": "priv"}))
         self.assertEqual(diff(2, "d"), (below, {}))
         self.assertEqual(diff(2, "d/new"), ({"/d/new": "+4\n"}, {}))
-        text = self.pvecm(2, "diff", "-since", since)
+        text = lab[2].pvecm("diff", "-since", since)
         self.assertRegex(text, r"(?s)^--- d/edited@\d+\n\+\+\+ d/edited@.*keeps no old content:\n    priv/key\n$")
         self.assertNotIn("secret", text)
-        self.assertIn("has no changes from before", self.pvecm(2, "diff", "-since", "1w"))
-        self.start(3)
-        self.wait_writable([3])
+        self.assertIn("has no changes from before", lab[2].pvecm("diff", "-since", "1w"))
+        lab[3].mount()
+        lab.wait_writable([3], 20)
         self.assertEqual(diff(3, "d", "-node", "node3"), (below, dict.fromkeys(below, "gap")))
         self.assertEqual(diff(3, "moved", "-node", "node3"), ({}, {"/moved": "gap"}))
         self.assertEqual(diff(3), diff(2))
         self.assertEqual(diff(3, "-node", "node1"), diff(2))
-        self.stop(2)
-        self.shell(2, "rm %s/history.db*" % STATE)
-        self.start(2)
-        self.wait_writable([2])
+        lab[2].cfsd.stop()
+        lab[2].shell("rm %s/history.db*" % STATE)
+        lab[2].mount()
+        lab.wait_writable([2], 20)
         self.assertEqual(diff(2, "d", "-node", "node2"), ({}, {"/d/edited": "gap", "/d/new": "gap"}))
         self.assertEqual(diff(2, "d"), (below, {}))
-        self.assertIn("name a file", self.pvecm(1, "diff", status=255))
-        self.assertIn("without @N", self.pvecm(1, "diff", "-since", "1h", "moved@3", status=255))
+        self.assertIn("name a file", lab[1].pvecm("diff", status=255))
+        self.assertIn("without @N", lab[1].pvecm("diff", "-since", "1h", "moved@3", status=255))
 
     def run_release(self, node, programs):
-        self.stop(node)
+        self.lab[node].cfsd.stop()
         self.lab.programs[node] = programs
-        self.start(node)
-        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
+        self.lab[node].mount()
+        self.lab.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
 
     def test_beside_the_last_release_and_back(self):
         released = harness.released()
-        self.ring([OURS] * 3)
+        lab = self.cluster(3, UDPU)
         self.check("echo 1 >a", "a", author("sh"))
         self.run_release(2, released)
-        self.shell(3, "rm %s/history.db*" % STATE)
+        lab[3].shell("rm %s/history.db*" % STATE)
         self.run_release(3, released)
-        self.in_mount(3, "mkdir firewall; echo 1 >firewall/100.fw; echo 2 >firewall/100.fw")
-        listed = json.loads(self.lab.run(3, released + "/pvecm", "log", "-json", "firewall"))["changes"]
+        lab[3].in_mount("mkdir firewall; echo 1 >firewall/100.fw; echo 2 >firewall/100.fw")
+        listed = json.loads(lab[3].run(released + "/pvecm", "log", "-json", "firewall"))["changes"]
         self.run_release(3, harness.BIN)
         self.assertEqual(len(listed), 2)
         self.assertEqual(self.changes(3, "-guest", "100", "-since", "1h"), listed)
         self.write_from_outside("0\n")
-        self.spread(1, 2)
-        self.in_mount(2, "echo 2 | dd of=a")
-        self.spread(2, 1)
-        self.in_mount(1, "echo 3 | tee a; echo 1 >b")
+        lab.spread(1, 2)
+        lab[2].in_mount("echo 2 | dd of=a")
+        lab.spread(2, 1)
+        lab[1].in_mount("echo 3 | tee a; echo 1 >b")
         for node in 1, 2:
             self.wait_authors(node, ["a"], [author("tee"), author("dd"), None, author("sh")])
         self.wait_authors(3, ["a"], [author("tee"), author("dd"), None])
-        self.assertIn("Some changes have no known author", self.pvecm(1, "log", "-by", "sed", "a"))
-        self.assertTrue(json.loads(self.pvecm(1, "log", "-json", "-by", "sed", "a"))["unknown_authors"])
-        self.assertNotIn("no known author", self.pvecm(1, "log", "-by", "sed", "b"))
-        self.spread(1, 2)
+        self.assertIn("Some changes have no known author", lab[1].pvecm("log", "-by", "sed", "a"))
+        self.assertTrue(json.loads(lab[1].pvecm("log", "-json", "-by", "sed", "a"))["unknown_authors"])
+        self.assertNotIn("no known author", lab[1].pvecm("log", "-by", "sed", "b"))
+        lab.spread(1, 2)
         for node in "1", "2":
-            self.assertEqual(self.lab.run(2, released + "/pvecm", "log", "a", "-node", node).count(" a@"), 4)
+            self.assertEqual(lab[2].run(released + "/pvecm", "log", "a", "-node", node).count(" a@"), 4)
         self.assertEqual(self.changes(1, "-node", "2", "-until", "1h"), [])
-        self.assertRegex(self.pvecm(1, "diff", "-node", "2", "-since", "1h", "a"), r"\n\+3\n")
-        self.lab.run(2, released + "/pvecm", "revert", "a")
-        self.assertEqual(self.read(2, "a"), "2\n")
-        self.assertNotRegex(self.log(2), "history|ignoring|malformed")
+        self.assertRegex(lab[1].pvecm("diff", "-node", "2", "-since", "1h", "a"), r"\n\+3\n")
+        lab[2].run(released + "/pvecm", "revert", "a")
+        self.assertEqual(lab[2].read("a"), "2\n")
+        self.assertNotRegex(lab[2].cfsd.log(), "history|ignoring|malformed")
         self.run_release(2, harness.BIN)
         self.wait_authors(2, ["a", "-since", "1h", "-node", "2"],
                           [author("pvecm revert"), author("tee"), author("dd"), None, author("sh")])
-        self.pvecm(2, "revert", "a")
-        self.assertEqual(self.read(2, "a"), "3\n")
+        lab[2].pvecm("revert", "a")
+        self.assertEqual(lab[2].read("a"), "3\n")
 
 
 class OneNode(AuthorsTest):
     def setUp(self):
         super().setUp()
-        self.lab = self.cluster([OURS])
-        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.configured(1, UDPU)
 
     def test_a_stored_history_keeps_its_authors(self):
         fixture = os.path.join(harness.SOURCE, "tests", "data", "history_authors")
-        self.shell(1, "mkdir %s; cp %s/history.db* %s" % (STATE, fixture, STATE))
-        self.start(1, "-l", "--history-days", "36500")
+        self.lab[1].shell("mkdir %s; cp %s/history.db* %s" % (STATE, fixture, STATE))
+        self.lab[1].mount("-l", "--history-days", "36500")
         changes = self.changes(1, "-guest", "100")
         self.assertEqual([change["author"] for change in changes],
                          [author("rm"), author("sed", "www-data"),
                           author("task UPID:node1", user="ops@pve", task="qmcreate")])
-        self.assertEqual(self.pvecm(1, "show", "%s@%d" % (GUEST, changes[1]["version"])), "memory: 1024\n")
+        self.assertEqual(self.lab[1].pvecm("show", "%s@%d" % (GUEST, changes[1]["version"])), "memory: 1024\n")
 
     def test_a_title_that_cannot_be_read_delays_nothing(self):
-        self.shell(1, "mkdir -p /run/other/etc/pve")
+        self.lab[1].run("sh", "-ec", "mkdir -p /run/other/etc/pve")
         self.lab.lab("start", "1", "other", files.CFSD, "-f", "-l", "--root", "/run/other")
         harness.wait_text("the log of the other cfsd", lambda: self.lab.log_of("other"), " is mounted")
-        other = self.pid(1)
-        self.shell(1, "seq 1000 >/run/other/etc/pve/page")
-        self.start(1, "-l")
-        self.addCleanup(self.lab.run, 1, "kill", "-%d" % signal.SIGCONT, other)
-        worker = self.lab.popen(1, "python3", "-c", HUNG_WORKER, other)
+        other = str(self.lab[1].cfsd.pid())
+        self.lab[1].run("sh", "-ec", "seq 1000 >/run/other/etc/pve/page")
+        self.lab[1].mount("-l")
+        self.addCleanup(self.lab[1].run, "kill", "-%d" % signal.SIGCONT, other)
+        worker = self.lab[1].popen("python3", "-c", HUNG_WORKER, other)
         self.assertTrue(select.select([worker.stdout], [], [], 60)[0], "the worker's writes hang")
         if (said := worker.stdout.readline()) != "written\n":
             self.fail(said + worker.stdout.read())
         self.work("qmdestroy", "ops@pve", "other", "x")
         self.wait_authors(1, ["other"], [author("task UPID:node1", user="ops@pve", task="qmdestroy")])
         self.wait_authors(1, ["hung39"], [author("task UPID:node1")])
-        ours = self.shell(1, "cat /run/cfsd.pid").strip()
-        self.assertEqual(self.shell(1, "ls -l /proc/%s/fd" % ours).count("/cmdline"), 1)  # one read still hangs
-        self.assertLess(float(self.lab.run(1, "python3", "-c", files.STOPPER, ours)), 5)
+        ours = self.lab[1].run("sh", "-ec", "cat /run/cfsd.pid").strip()
+        self.assertEqual(self.lab[1].run("sh", "-ec", "ls -l /proc/%s/fd" % ours).count("/cmdline"),
+                         1)  # one read still hangs
+        self.assertLess(float(self.lab[1].run("python3", "-c", files.STOPPER, ours)), 5)
 
 
 if __name__ == "__main__":

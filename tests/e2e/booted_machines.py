@@ -1,7 +1,6 @@
 """Machines that a real systemd has booted (tests/e2e/booted).
 
-Machine is one copy of this host, with the build installed by cmake. BootedMachines are several clean Debians on the
-lab's switch, which get Quorate as a package.
+A Machine is a copy of this host, with the build installed by cmake, or a clean Debian, which gets Quorate as a package.
 """
 
 import functools
@@ -11,11 +10,9 @@ import shutil
 import signal
 import subprocess
 import tempfile
-from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 import harness
-import machines
 from harness import wait_for
 
 if TYPE_CHECKING:
@@ -23,7 +20,7 @@ if TYPE_CHECKING:
     from node import Node
 
 PACKAGING = os.path.join(harness.SOURCE, "packaging")
-# Debian's packages that apt can install on BootedMachines. Their only mirror is the directory /srv/mirror.
+# Debian's packages that apt can install on a clean Debian. Its only mirror is the directory /srv/mirror.
 OFFLINE = "corosync corosync-qdevice corosync-qnetd logrotate pacemaker pacemaker-cli-utils"
 IMAGE = """
 apt-get install -y --no-install-recommends {offline}
@@ -161,15 +158,22 @@ def image(offline: str) -> str:
         [os.path.join(PACKAGING, "debian-root"), suite(), "--then", script, "machine"], text=True).strip()
 
 
-def boot_debian(lab: "Cluster", offline: str) -> None:
-    """Boots a clean Debian on each node of the lab."""
-    root, key, known = image(offline), os.path.join(lab.state, "root_key"), ""
+def boot_machines(lab: "Cluster", offline: str | None) -> None:
+    root = "" if offline is None else image(offline)
     for node in lab:
         node.machine = Machine(image=root, name="node%d" % node, network=int(lab.holder("node%d" % node)))
-    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
     for node in lab:
         machine_of(node).boot()
         lab.enter(node)
+    if root:
+        equip_debian(lab)
+
+
+def equip_debian(lab: "Cluster") -> None:
+    """With our packages, and with keys for ssh."""
+    key, known = os.path.join(lab.state, "root_key"), ""
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
+    for node in lab:
         for name, path in packages().items():
             shutil.copy(path, machine_of(node).path("/root/%s.deb" % name))
         shutil.copy(key, machine_of(node).path("/tmp/root_key"))
@@ -218,89 +222,4 @@ def set_up_quorate(lab: "Cluster") -> None:
     lab.wait_members(lab.listed, 60)
     for node in lab.listed:
         node.run("systemctl", "restart", "cfsd", timeout=120)
-
-
-class BootedMachines(machines.Machines):
-    """As Machines, but nothing of Quorate is installed yet. Each has /root/PACKAGE.deb for each of our packages."""
-
-    def __init__(self, count: int, networks: int = 1, offline: str = OFFLINE) -> None:
-        self.booted: dict[int, Machine] = {}
-        root = image(offline)
-        harness.Cluster.__init__(self, [harness.OURS] * count, networks=networks)
-        try:
-            for node in self.nodes():
-                with open(self.pid_file(node)) as holder:
-                    self.booted[node] = Machine(image=root, name="node%d" % node, network=int(holder.read()))
-            for node, machine in self.booted.items():
-                machine.boot()
-                self.enter(node)
-                for name, path in packages().items():
-                    shutil.copy(path, machine.path("/root/%s.deb" % name))
-            self.set_up()
-        except BaseException:
-            self.close()
-            raise
-
-    def pid_file(self, node: int) -> str:
-        return os.path.join(self.state, "node%d.pid" % node)
-
-    def enter(self, node: int) -> None:
-        """From now on, the lab runs the node's commands in the booted machine."""
-        with open(self.pid_file(node), "w") as file:
-            file.write(str(self.booted[node].pid))
-
-    def set_up(self) -> None:
-        key = os.path.join(self.state, "root_key")
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True)
-        known = ""
-        for node, machine in self.booted.items():
-            shutil.copy(key, machine.path("/tmp/root_key"))
-            self.shell(node, SETUP)
-            known += "node%d,10.99.*.%d %s" % (node, node, self.run(node, "cat", "/etc/ssh/ssh_host_ed25519_key.pub"))
-        for node in self.nodes():
-            self.write(node, "/root/.ssh/known_hosts", known)
-
-    def apt(self, node: int, *words: str) -> str:
-        return self.succeed(node, "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "-y",
-                            "-o", "Dpkg::Options::=--force-confold", *words)
-
-    def install(self, package: str = "quorate", nodes: Iterable[int] = ()) -> None:
-        """Installs one of our packages, or some of OFFLINE, on `nodes` or on all."""
-        for node in list(nodes) or self.nodes():
-            self.apt(node, "install", *(["/root/%s.deb" % package] if package in packages() else package.split()))
-
-    def make_stock(self, node: int) -> None:
-        """Removes the packages that the machine has only because Quorate needs them."""
-        self.shell(node, "xargs dpkg --purge </srv/only-for-quorate")
-
-    def reboot(self, node: int, power_cut: bool = False) -> None:
-        self.booted[node].reboot(power_cut)
-        self.enter(node)
-
-    def unit(self, node: int, unit: str, name: str = "ActiveState") -> str:
-        return self.succeed(node, "systemctl", "show", "--value", "-p", name, unit).strip()
-
-    def wait_unit(self, node: int, unit: str, state: str = "active", seconds: int = 60) -> None:
-        wait_for("%s %s on node%d" % (unit, state, node), lambda: self.unit(node, unit) == state, seconds)
-
-    def tool(self, node: int, name: str, *words: str, check: bool = False) -> str:
-        return str(self.run(node, name, *words, check=check))
-
-    def daemon_log(self, node: int, program: str) -> str:
-        unit = "corosync" if program == "totemd" else program
-        return str(self.run(node, "journalctl", "--no-pager", "-u", unit, check=False))
-
-    def close(self) -> None:
-        for node, machine in self.booted.items():
-            os.remove(self.pid_file(node))
-            machine.close()
-        super().close()
-
-
-class BootedTest(machines.MachinesTest):
-    def booted(self, count: int, networks: int = 1, offline: str = OFFLINE) -> BootedMachines:
-        """New machines, which are removed when the test ends."""
-        lab = BootedMachines(count, networks, offline)
-        self.addCleanup(lab.close)
-        self.addCleanup(self.show_logs, lab)
-        return lab
+    lab.wait_writable(lab.listed, 60)

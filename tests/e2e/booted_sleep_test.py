@@ -6,9 +6,9 @@ import re
 import shutil
 import unittest
 
-import booted_machines
 import harness
 from harness import wait_for
+from lab import ClusterTest
 from machines import CONF
 
 # As Proxmox's HA, it starts after quorum and stops before the daemons.
@@ -43,24 +43,26 @@ def nightly_service():
 
 
 @harness.long_only
-class DownToOneAndBack(booted_machines.BootedTest):
+class DownToOneAndBack(ClusterTest):
+    systemd = True
+
     def form(self, count):
-        self.lab = lab = self.booted(count, networks=2)
+        lab = self.machines(count)
         lab.install()
-        lab.pvecm(1, "create", "lab", "-transport", "knet", "-start", *lab.links(1))
-        lab.shell(1, "sed '/provider:/a files_follow_quorum: yes' %s >/run/new; pvecm config apply /run/new" % CONF)
-        for node in lab.nodes():
+        lab[1].pvecm("create", "lab", "-transport", "knet", "-start", *lab[1].links())
+        lab[1].shell("sed '/provider:/a files_follow_quorum: yes' %s >/run/new; pvecm config apply /run/new" % CONF)
+        for node in lab:
             if node != 1:
-                lab.pvecm(node, "add", lab.address(1), *lab.links(node))
+                node.pvecm("add", lab[1].address(), *node.links())
             for name in ("proxmox_load.py", "pve2_client.py"):
-                shutil.copy(os.path.join(harness.SOURCE, "tests", "e2e", name), lab.booted[node].path("/root"))
-            lab.write(node, "/etc/systemd/system/nightly-sleep.service", nightly_service())
-        for node in lab.nodes():
-            lab.shell(node, LOAD % ("manager" if node == 1 else ""))
+                shutil.copy(os.path.join(harness.SOURCE, "tests", "e2e", name), node.machine.path("/root"))
+            node.write("/etc/systemd/system/nightly-sleep.service", nightly_service())
+        for node in lab:
+            node.shell(LOAD % ("manager" if node == 1 else ""))
         return lab
 
     def steps(self, node):
-        return [line.split() for line in self.lab.run(node, "cat", "/root/load.log", check=False).splitlines()]
+        return [line.split() for line in self.lab[node].read("/root/load.log", check=False).splitlines()]
 
     def wait_renewals(self, nodes, count=1):
         since = harness.now()
@@ -70,18 +72,18 @@ class DownToOneAndBack(booted_machines.BootedTest):
 
     def switch_off(self, node):
         """The machine boots again at once, so it is kept from starting the cluster's units until switch_on()."""
-        self.lab.shell(node, "systemctl start nightly-sleep; touch /root/off")
-        self.lab.reboot(node)
+        self.lab[node].shell("systemctl start nightly-sleep; touch /root/off")
+        self.lab[node].reboot()
 
     def switch_on(self, node):
-        self.lab.run(node, "rm", "/root/off")
-        self.lab.reboot(node)
+        self.lab[node].run("rm", "/root/off")
+        self.lab[node].reboot()
 
     def play(self, count):
         lab = self.form(count)
         sleepers = lab.nodes()[1:]
         for node in sleepers:
-            lab.shell(node, """for unit in corosync cfsd load wait-quorum quorate-notify quorate-wake; do
+            lab[node].shell("""for unit in corosync cfsd load wait-quorum quorate-notify quorate-wake; do
                 mkdir -p /etc/systemd/system/$unit.service.d
                 printf '[Unit]\\nConditionPathExists=!/root/off\\n' >/etc/systemd/system/$unit.service.d/off.conf
                 done; systemctl daemon-reload""")
@@ -90,40 +92,40 @@ class DownToOneAndBack(booted_machines.BootedTest):
             self.switch_off(node)
         lab.wait_members([1], 20)
         self.wait_renewals([1], 10)  # longer than a problem waits for its mail
-        self.assertRegex(lab.pvecm(1, "health"), "^OK: .* Keeper: node1")
-        lab.reboot(1)
+        self.assertRegex(lab[1].succeed("pvecm", "health"), "^OK: .* Keeper: node1")
+        lab[1].reboot()
         lab.wait_members([1], 60)  # after a boot, the keeper waits 30 s for another node
         self.wait_renewals([1])
         for node in sleepers:
             self.switch_on(node)
-        lab.wait_members(lab.nodes(), 60)
-        for node in lab.nodes():
-            wait_for("own votes", lambda: not re.search("asleep|own_votes|votes: [^1]", lab.run(node, "cat", CONF)), 60)
+        lab.wait_members(lab, 60)
+        for node in lab:
+            wait_for("own votes", lambda: not re.search("asleep|own_votes|votes: [^1]", node.read(CONF)), 60)
         self.wait_renewals(lab.nodes())
-        written = [step for node in lab.nodes() for step in self.steps(node)]
+        written = [step for node in lab for step in self.steps(node)]
         self.assertEqual([step for step in written if step[2].startswith("E")], [])
-        for node in lab.nodes():
-            self.assertNotRegex(lab.daemon_log(node, "cfsd") + lab.daemon_log(node, "totemd"), "override|lowered")
-            self.assertEqual(lab.attempt(node, "cat", "/root/mail")[1], "")
+        for node in lab:
+            self.assertNotRegex(node.cfsd.log() + node.totemd.log(), "override|lowered")
+            self.assertEqual(node.attempt("cat", "/root/mail")[1], "")
             names = {step[2] for step in self.steps(node) if step[1] == "counter"}
-            self.assertLessEqual(names, set(lab.run(1, "ls", "/etc/pve/nodes/node%d/count" % node).split()))
+            self.assertLessEqual(names, set(lab[1].run("ls", "/etc/pve/nodes/node%d/count" % node).split()))
         harness.record("sleep", "%d nodes" % count, "%d steps of the load, none failed" % len(written))
 
     def test_a_sleeper_wakes_when_it_resumes(self):
         """A stand-in for systemd-suspend.service, with its dependencies, stops the daemons until /run/resume exists."""
-        self.lab = lab = self.booted(2)
+        lab = self.machines(2, networks=1)
         lab.install()
         lab.form()
-        lab.write(2, "/root/suspend", SUSPEND, "755")
+        lab[2].write("/root/suspend", SUSPEND, "755")
         for _ in range(2):
-            lab.pvecm(2, "sleep", "-yes")
-            lab.shell(2, "systemd-run --no-block -p Type=oneshot -p Requires=sleep.target -p After=sleep.target "
+            lab[2].pvecm("sleep", "-yes")
+            lab[2].shell("systemd-run --no-block -p Type=oneshot -p Requires=sleep.target -p After=sleep.target "
                          "/root/suspend")
             lab.wait_members([1], 30)
-            self.assertIn("asleep", lab.run(1, "cat", CONF))
-            lab.run(2, "touch", "/run/resume")
-            for node in lab.nodes():
-                wait_for("own votes", lambda: not re.search("asleep|own_votes", lab.run(node, "cat", CONF)), 90)
+            self.assertIn("asleep", lab[1].read(CONF))
+            lab[2].run("touch", "/run/resume")
+            for node in lab:
+                wait_for("own votes", lambda: not re.search("asleep|own_votes", node.read(CONF)), 90)
 
     def test_two_nodes(self):
         self.play(2)

@@ -15,7 +15,8 @@ import changes
 import harness
 import machines
 from harness import long_only
-from machines import TOOLS
+from lab import ClusterTest
+from machines import TOOLS, allow_password
 from proxmox_stand_in import CERTIFICATE
 
 UNPACKED = os.path.join(harness.BUILD, "ansible")
@@ -80,20 +81,20 @@ def unpack_ansible():
     subprocess.run([os.path.join(harness.SOURCE, "packaging", "unpack-peer"), UNPACKED, "ansible"], check=True)
 
 
-class CallersTest(machines.MachinesTest):
+class CallersTest(ClusterTest):
     def proxmox(self, count):
         """`stranger` is the last machine, under a name for which ssh knows no host key."""
-        self.lab = lab = self.machines(count)
-        for node in lab.nodes():
-            lab.shell(node, """install {0}/tests/e2e/proxmox-pvecm {1}/pvecm.distrib; ln -s /bin/true {1}/systemctl
+        lab = self.machines(count, networks=1)
+        for node in lab:
+            node.shell("""install {0}/tests/e2e/proxmox-pvecm {1}/pvecm.distrib; ln -s /bin/true {1}/systemctl
                 echo 10.99.0.{2} stranger >>/etc/hosts""".format(harness.SOURCE, TOOLS, count))
         return lab
 
     def call(self, way, row, before=""):
         """Runs `before` and the command as a script's first line. Only the second line prints the status."""
-        self.lab.write(row.node, "/run/job", "%spvecm %s\necho status=$?.\n" % (before, row.command))
-        child = self.lab.popen(row.node, "setsid", "--wait", "env", "PATH=" + machines.PATH, "HOME=/run/home",
-                               "SHELL=/bin/sh", "bash", "-c", way.command, stdin=subprocess.PIPE)
+        self.lab[row.node].write("/run/job", "%spvecm %s\necho status=$?.\n" % (before, row.command))
+        child = self.lab[row.node].popen("setsid", "--wait", "env", "PATH=" + machines.PATH, "HOME=/run/home",
+                                         "SHELL=/bin/sh", "bash", "-c", way.command, stdin=subprocess.PIPE)
         answers = list(row.typed if way.user else ())
         place = "%spvecm %s, run by: %s\n" % (before, row.command, way.command)
         said = b""
@@ -124,7 +125,7 @@ class Table(CallersTest):
         for way in TERMINAL, ONLY_STDERR, CRON, SCRIPT_FILE, SSH_SCRIPT, SSH, SSH_T, ANSIBLE_COMMAND:
             lab = self.proxmox(3)
             changes.install_device_programs(lab)
-            changes.start_arbiter(lab, 3)
+            changes.start_arbiter(lab[3])
             for row in TABLE:
                 self.call(way, row)
             lab.close()
@@ -136,11 +137,11 @@ class Questions(CallersTest):
 
     def setUp(self):
         self.proxmox(1).form([1])
-        self.lab.pvecm(1, "addnode", "node2", "-link0", "10.99.0.2")
+        self.lab[1].pvecm("addnode", "node2", "-link0", "10.99.0.2")
 
     def lose_quorum(self):
-        self.lab.stop_daemons(1)
-        self.lab.start_daemons(1)
+        self.lab[1].stop()
+        self.lab[1].start()
         self.lab.wait_members([1], 30, quorate=False)
 
     def test_expected_and_our_own_commands(self):
@@ -154,13 +155,13 @@ class Questions(CallersTest):
         self.call(ONLY_STDERR, self.AGREED)
         self.lose_quorum()
         self.call(TERMINAL, self.AGREED._replace(typed=()), "timeout 80 ")  # which runs it in the background
-        self.lab.shell(1, "pvecm wait-quorum; pvecm backup /run/backup; echo new >/etc/pve/note")
+        self.lab[1].shell("pvecm wait-quorum; pvecm backup /run/backup; echo new >/etc/pve/note")
         self.call(LIKE_ANSIBLE, Row(1, "leave", "-yes", 255))
         for way in LIKE_ANSIBLE, SSH_SCRIPT:
             self.call(way, Row(1, "restore /run/backup", "-yes", 255))
 
         self.lose_quorum()
-        self.lab.run(1, "rm", TOOLS + "/pvecm.distrib")
+        self.lab[1].run("rm", TOOLS + "/pvecm.distrib")
         for way in CRON, SSH_SCRIPT, LIKE_ANSIBLE:
             self.call(way, self.REFUSED)
         self.call(SSH._replace(user=True), self.AGREED)
@@ -173,7 +174,7 @@ class Questions(CallersTest):
         for way in raw, Way(ANSIBLE + "-m script -a /run/job"), Way("ANSIBLE_PIPELINING=1 " + ANSIBLE_COMMAND.command):
             self.call(way, self.AGREED)
             self.lose_quorum()
-        self.lab.run(1, "rm", TOOLS + "/pvecm.distrib")
+        self.lab[1].run("rm", TOOLS + "/pvecm.distrib")
         for way in raw, SSH, ANSIBLE_COMMAND:
             self.call(way, self.REFUSED)
 
@@ -184,11 +185,11 @@ class Passwords(CallersTest):
     def setUp(self):
         lab = self.proxmox(2)
         lab.form([1])
-        lab.write(2, TOOLS + "/pvecm.distrib", '#!/bin/sh\n[ $1 != add ] || { echo "got $*:" $(cat).; exit 7; }', "755")
-        lab.shell(1, "mv /etc/ssh/root_key.pub /run")
+        lab[2].write(TOOLS + "/pvecm.distrib", '#!/bin/sh\n[ $1 != add ] || { echo "got $*:" $(cat).; exit 7; }', "755")
+        lab[1].shell("mv /etc/ssh/root_key.pub /run")
         # From version 9.8 on, sshd locks out an address after a few failed logins.
-        lab.shell(1, "sed -i '/^SshdSessionPath/aPerSourcePenalties no' /etc/ssh/sshd_config")
-        lab.allow_password(1, PASSWORD)
+        lab[1].shell("sed -i '/^SshdSessionPath/aPerSourcePenalties no' /etc/ssh/sshd_config")
+        allow_password(lab[1], PASSWORD)
 
     def test_a_piped_password_goes_to_proxmox_only_if_the_key_fails(self):
         lab = self.lab
@@ -200,15 +201,15 @@ class Passwords(CallersTest):
         self.call(LIKE_ANSIBLE, Row(2, "add node1 -fingerprint " + CERTIFICATE, r"AB: \.", 7))
 
         denied = Row(2, "add node1", "Permission denied", 255)
-        fingerprint = lab.run(1, "ssh-keygen", "-lf", "/etc/ssh/host_key.pub").split()[1]
+        fingerprint = lab[1].run("ssh-keygen", "-lf", "/etc/ssh/host_key.pub").split()[1]
         for option in "-keep-guests", "-json", "-use_ssh", "-fingerprint " + fingerprint:
             self.call(CRON, denied._replace(command="add node1 " + option), ANSWERS)
         self.call(CRON, denied, ANSWERS.replace("yes", "no"))
         self.call(CRON, denied, ANSWERS + "PATH=%s:/usr/bin " % harness.BIN)  # outside Proxmox VE
-        lab.shell(2, "echo stranger $(cat /etc/ssh/root_key.pub) >>/etc/ssh/known_hosts")
+        lab[2].shell("echo stranger $(cat /etc/ssh/root_key.pub) >>/etc/ssh/known_hosts")
         self.call(CRON, Row(2, "add stranger", "HAS CHANGED", 255), ANSWERS)
 
-        lab.shell(1, "mv /run/root_key.pub /etc/ssh")
+        lab[1].shell("mv /run/root_key.pub /etc/ssh")
         self.call(LIKE_ANSIBLE, Row(2, "add node1 -keep-guests", "give -yes", 255))
         self.call(CRON, Row(2, "add node1", "successfully added"), ANSWERS)
 
@@ -216,9 +217,9 @@ class Passwords(CallersTest):
     def test_a_late_password_and_an_unfinished_join(self):
         lab = self.lab
         self.call(CRON, Row(2, "add node1", "made up yes", 7), "(sleep 3; echo made up; echo yes) | ")
-        lab.shell(1, "cp /run/root_key.pub /etc/ssh")
-        lab.shell(2, "pvecm add node1 | sed '/^Request addition/q'; test -e /var/lib/pve-cluster/unfinished-join")
-        lab.shell(1, "rm /etc/ssh/root_key.pub")
+        lab[1].shell("cp /run/root_key.pub /etc/ssh")
+        lab[2].shell("pvecm add node1 | sed '/^Request addition/q'; test -e /var/lib/pve-cluster/unfinished-join")
+        lab[1].shell("rm /etc/ssh/root_key.pub")
         self.call(CRON, Row(2, "add node1", "Permission denied", 255), ANSWERS)
 
     @long_only

@@ -14,6 +14,8 @@ import chaos
 import files
 import harness
 import shell_appends
+from files import hang_disk
+from lab import ClusterTest
 
 # With 3 nodes, and as many with 5.
 ROUNDS = int(os.environ.get("QUORATE_ROUNDS", "60" if harness.FULL else "6"))
@@ -22,26 +24,26 @@ OVERRIDES = 12 if harness.FULL else 1
 
 
 @harness.busy
-class Storm(chaos.ChaosTest):
+class Storm(ClusterTest):
     """Rounds of one random fault each, some mended before the next, some not."""
 
     def some(self, low, high):
         nodes = self.lab.nodes()
-        return sorted(self.random.sample(nodes, self.random.randint(low, high)))
+        return sorted(self.chaos.random.sample(nodes, self.chaos.random.randint(low, high)))
 
     def deaths(self):
-        kinds = self.random.choice((["totemd"], ["cfsd"], ["totemd", "cfsd"]))
-        nodes = self.some(1, 1) if self.random.random() < 0.6 else self.lab.nodes()
-        self.kill_at_once((n, k) for n in nodes for k in kinds)
+        kinds = self.chaos.random.choice((["totemd"], ["cfsd"], ["totemd", "cfsd"]))
+        nodes = self.some(1, 1) if self.chaos.random.random() < 0.6 else self.lab.nodes()
+        self.chaos.kill_at_once((n, k) for n in nodes for k in kinds)
 
     def cut_one(self):
-        self.cut(self.some(1, 1))
+        self.chaos.cut(self.some(1, 1))
 
     def cut_minority(self):
-        self.cut(self.some(1, (len(self.lab.nodes()) - 1) // 2))
+        self.chaos.cut(self.some(1, (len(self.lab.nodes()) - 1) // 2))
 
     def cut_a_way(self):
-        self.cut_one_way(*self.random.sample(self.lab.nodes(), 2))
+        self.chaos.cut_one_way(*self.chaos.random.sample(self.lab.nodes(), 2))
 
     def deaths_in_a_cut(self):
         self.cut_minority()
@@ -53,43 +55,44 @@ class Storm(chaos.ChaosTest):
         for _ in range(3):
             self.cut_minority()
             self.pause(0.05, 1)
-            self.heal()
+            self.chaos.heal()
             self.pause(0.05, 0.5)
 
     def pause(self, low, high):
-        time.sleep(self.random.uniform(low, high))
+        time.sleep(self.chaos.random.uniform(low, high))
 
     def mend(self):
         """Some of it, in any order, with the next fault soon behind it."""
-        if self.random.random() < 0.7:
-            self.heal()
-        if self.random.random() < 0.7:
-            self.revive(self.dead)
+        if self.chaos.random.random() < 0.7:
+            self.chaos.heal()
+        if self.chaos.random.random() < 0.7:
+            self.chaos.revive(self.chaos.dead)
             return
-        self.revive(self.random.sample(sorted(self.dead), len(self.dead) // 2))
+        self.chaos.revive(self.chaos.random.sample(sorted(self.chaos.dead), len(self.chaos.dead) // 2))
 
     def one_round(self):
-        fault = self.random.choice((self.deaths, self.deaths, self.cut_one, self.cut_minority,
-                                    self.cut_a_way, self.deaths_in_a_cut, self.flap))
-        self.tell(fault.__name__)
+        fault = self.chaos.random.choice((self.deaths, self.deaths, self.cut_one, self.cut_minority,
+                                          self.cut_a_way, self.deaths_in_a_cut, self.flap))
+        self.chaos.tell(fault.__name__)
         fault()
         self.pause(0.1, 2)
-        self.must_live()
+        self.chaos.must_live()
         self.mend()
         self.pause(0, 1.5)
 
     def rounds(self, count, loss=0):
-        self.storm(count)
+        self.cluster(count, chaos.QUICK)
+        self.chaos = chaos.Chaos(self)
         for number in range(ROUNDS):
             if loss:
-                self.heal()
+                self.chaos.heal()
                 self.lab.lab("loss", "all", str(loss))
                 self.pause(0.5, 1.5)
             self.one_round()
             if number % 5 == 4:
-                self.all_well()
+                self.chaos.all_well()
                 self.pause(0.5, 1)
-        counts = self.judge("%d nodes, %d rounds, %d %% loss" % (count, ROUNDS, loss))
+        counts = self.chaos.judge("%d nodes, %d rounds, %d %% loss" % (count, ROUNDS, loss))
         self.assertGreater(counts["acknowledged"], 20 * ROUNDS)
 
     def test_three_nodes(self):
@@ -105,92 +108,93 @@ class Storm(chaos.ChaosTest):
 
 
 @harness.busy
-class PowerCuts(chaos.ChaosTest):
-    def start(self, node, *words, env=(), **more):
-        super().start(node, *words, **more, env=[*env, *files.SLOW_DISK])
-
+class PowerCuts(ClusterTest):
     def disks_stand_still(self):
         """What is acknowledged from now until the end of the daemons cannot have been stored."""
-        self.tell("disks stand still")
-        for node in self.lab.nodes():
-            self.hang_disk(node, 1000)
-        time.sleep(self.random.uniform(0.05, 0.3))
+        self.chaos.tell("disks stand still")
+        for node in self.lab:
+            hang_disk(node, 1000)
+        time.sleep(self.chaos.random.uniform(0.05, 0.3))
 
     def test_power_cuts(self):
         """Every daemon of every node ends at one moment, under load, and all return."""
-        self.storm(3)
-        everything = [(n, k) for n in self.lab.nodes() for k in chaos.KINDS]
+        for node in self.configured(3, chaos.QUICK):
+            node.cfsd.env = files.SLOW_DISK
+        self.lab.bring_up()
+        self.chaos = chaos.Chaos(self)
+        everything = [(n, k) for n in self.lab for k in chaos.KINDS]
         for number in range(POWER_CUTS):
-            time.sleep(self.random.uniform(0.3, 2))
+            time.sleep(self.chaos.random.uniform(0.3, 2))
             if number % 2 == 0:
                 self.disks_stand_still()
-            self.kill_at_once(everything)
-            time.sleep(self.random.uniform(0, 0.3))
-            self.all_well()
-        self.judge("3 nodes, %d power cuts" % POWER_CUTS)
+            self.chaos.kill_at_once(everything)
+            time.sleep(self.chaos.random.uniform(0, 0.3))
+            self.chaos.all_well()
+        self.chaos.judge("3 nodes, %d power cuts" % POWER_CUTS)
 
 
 @harness.busy
-class Overrides(chaos.ChaosTest):
+class Overrides(ClusterTest):
     """One node is made to write alone. Whatever leaves the files is shown by pvecm status and can be restored."""
 
     def pvecm(self, node, *words, check=True):
-        self.tell("pvecm %s on %d" % (" ".join(words), node))
-        return super().pvecm(node, *words, check=check)
+        self.chaos.tell("pvecm %s on %d" % (" ".join(words), node))
+        return self.lab[node].pvecm(*words, check=check)
 
     def override(self, node):
         self.lab.wait_members([node], 20, quorate=False)
         self.pvecm(node, "expected", "1", "-yes")
-        self.wait_writable([node])
-        time.sleep(self.random.uniform(0.1, 0.5))
+        self.lab.wait_writable([node], 20)
+        time.sleep(self.chaos.random.uniform(0.1, 0.5))
 
     def part(self):
-        alone = self.random.choice(self.lab.nodes())
-        others = [(n, k) for n in self.lab.nodes() for k in chaos.KINDS if n != alone]
-        if self.random.random() < 0.6:
-            self.cut([alone])
+        alone = self.chaos.random.choice(self.lab.nodes())
+        others = [(n, k) for n in self.lab for k in chaos.KINDS if n != alone]
+        if self.chaos.random.random() < 0.6:
+            self.chaos.cut([alone])
         else:
-            self.kill_at_once(others)
+            self.chaos.kill_at_once(others)
         self.override(alone)
-        victims = self.random.choice(([], [(alone, "cfsd")], [(alone, k) for k in chaos.KINDS], others))
-        self.kill_at_once(victims)
-        self.revive(self.random.choice((victims, others)))
-        time.sleep(self.random.uniform(0, 1.5))
+        victims = self.chaos.random.choice(([], [(alone, "cfsd")], [(alone, k) for k in chaos.KINDS], others))
+        self.chaos.kill_at_once(victims)
+        self.chaos.revive(self.chaos.random.choice((victims, others)))
+        time.sleep(self.chaos.random.uniform(0, 1.5))
 
     def reunite(self):
         nodes = self.lab.nodes()
-        self.heal()
-        self.revive(self.dead)
+        self.chaos.heal()
+        self.chaos.revive(self.chaos.dead)
 
         def settled():
-            statuses = [self.status(node) for node in nodes]
+            statuses = [node.status() for node in nodes]
             if all(status.get("obstacle") == "conflict" for status in statuses):
-                self.pvecm(self.random.choice(nodes), "conflict", "keep", str(self.random.choice(nodes)),
+                self.pvecm(self.chaos.random.choice(nodes), "conflict", "keep", str(self.chaos.random.choice(nodes)),
                            check=False)  # the members may have changed since
             return all(status.get("writable") and status["synced"] == nodes for status in statuses)
         harness.wait_for("one history", settled, 40)
-        self.must_live()
+        self.chaos.must_live()
 
     def restore_what_is_shown(self, node):
         for saved in json.loads(self.pvecm(node, "status", "--json"))["files"]["saved"]:
             directory = "/run/saved-%s-%d" % (saved["id"], chaos.clock())
             # A set without files has nothing to restore; a line that is missing fails the test.
             self.pvecm(node, "conflict", "restore", "-set", str(saved["id"]), "-to", directory, check=False)
-            self.saved.update(self.lines_below(node, directory))
+            self.saved.update(self.chaos.lines_below(node, directory))
 
     def test_overrides_and_restarts(self):
-        self.storm(3, only_shells=True)
+        self.cluster(3, chaos.QUICK)
+        self.chaos = chaos.Chaos(self, only_shells=True)
         self.saved = set()
         for _ in range(OVERRIDES):
             self.part()
             self.reunite()
-            told, node = self.told_to_shells(), self.random.choice(self.lab.nodes())
+            told, node = self.chaos.told_to_shells(), self.chaos.random.choice(self.lab.nodes())
             harness.wait_for("every acknowledged line, in the files or among the saved changes", lambda: (
                 self.restore_what_is_shown(node) or
-                not shell_appends.lost(told, [*self.lines_below(node, chaos.APPENDS), *self.saved])), 15)
+                not shell_appends.lost(told, [*self.chaos.lines_below(node, chaos.APPENDS), *self.saved])), 15)
             self.pvecm(node, "conflict", "dismiss", "-yes", check=False)
-        self.stop_writers()
-        self.judge_shells("3 nodes, %d overrides" % OVERRIDES, self.saved)
+        self.chaos.stop_writers()
+        self.chaos.judge_shells("3 nodes, %d overrides" % OVERRIDES, self.saved)
 
 
 if __name__ == "__main__":

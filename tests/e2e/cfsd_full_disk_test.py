@@ -3,10 +3,11 @@
 
 import unittest
 
-import admin_lab
 import harness
+from admin_lab import assert_nothing_lost
+from corosync_conf import UDPU
 from files import STATE
-from harness import OURS
+from lab import ClusterTest
 
 QUOTA_REACHED = "/run/quota_reached"
 QUOTA = ["LD_PRELOAD=" + harness.library("disk_quota"), "DISK_QUOTA=/var/lib", "DISK_QUOTA_SWITCH=" + QUOTA_REACHED]
@@ -23,70 +24,67 @@ for count in range(3000):
 """
 
 
-class FullDisk(admin_lab.AdminTest):
+class FullDisk(ClusterTest):
     def test_cfsd_starts_read_only_and_names_it(self):
         """With a database, and no room for its log. The same status also tells of a stopped cfsd."""
-        self.lab = self.cluster([OURS])
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.run(1, "sh", "-c", "mkdir -p {0} && mount -t tmpfs -o size=3m,nr_inodes=20 small {0}".format(STATE))
-        self.boot(1)
-        self.wait_writable([1])
-        self.write(1, "a", "before")
-        self.stop(1)
-        self.assertRegex(self.pvecm(1, "status"),
-                         r"cfsd is not running\nWhat to do: .*\n.* systemctl start cfsd\n$")
-        self.lab.run(1, "sh", "-c", "cd %s; cat /dev/zero >full; touch $(seq -f full%%g 20)" % STATE, check=False)
-        self.start(1)
-        self.wait_status([1], obstacle="disk-full")
-        self.wait_log(1, "(small, mounted at %s) is full" % STATE)
-        self.assertEqual(self.read(1, "a"), "before")
-        self.assertIn("No space left on device", self.cannot_write(1))
-        self.assertRegex(self.pvecm(1, "status"), r"the disk is full\nDisk: +small, mounted at %s\nWhat to do" % STATE)
-        self.assertEqual(self.lab.run(1, "stat", "-c", "%a %U", "/run/cfsd.sock"), "600 root\n")
-        self.lab.run(1, "sh", "-c", "rm %s/full*" % STATE)
-        self.assert_nothing_lost(a="before")
+        lab = self.configured(1, UDPU)
+        lab[1].run("sh", "-c", "mkdir -p {0} && mount -t tmpfs -o size=3m,nr_inodes=20 small {0}".format(STATE))
+        lab[1].boot()
+        lab.wait_writable([1], 20)
+        lab[1].write("a", "before")
+        lab[1].cfsd.stop()
+        self.assertRegex(lab[1].pvecm("status"), r"cfsd is not running\nWhat to do: .*\n.* systemctl start cfsd\n$")
+        lab[1].run("sh", "-c", "cd %s; cat /dev/zero >full; touch $(seq -f full%%g 20)" % STATE, check=False)
+        lab[1].mount()
+        lab.wait_status([1], obstacle="disk-full")
+        lab[1].cfsd.wait_log("(small, mounted at %s) is full" % STATE)
+        self.assertEqual(lab[1].read("a"), "before")
+        self.assertIn("No space left on device", lab[1].cannot_write())
+        self.assertRegex(lab[1].pvecm("status"), r"the disk is full\nDisk: +small, mounted at %s\nWhat to do" % STATE)
+        self.assertEqual(lab[1].run("stat", "-c", "%a %U", "/run/cfsd.sock"), "600 root\n")
+        lab[1].run("sh", "-c", "rm %s/full*" % STATE)
+        assert_nothing_lost(lab, a="before")
 
     def test_the_writes_of_ha_go_on_if_it_fills_soon_after_the_start(self):
-        self.lab = self.cluster([OURS])
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.shell(1, "mkdir -p {0}; mount -t tmpfs -o size=4m small {0}".format(STATE))
-        self.boot(1)
-        self.wait_writable([1])
-        self.write(1, "early", "without room for a reserve")
-        self.shell(1, "mount -o remount,size=32m " + STATE)
-        self.in_mount(1, "mkdir -p nodes/node1 priv/lock/ha_agent_node1_lock")
-        self.lab.run(1, "python3", "-c", HA_BESIDE_A_BACKUP, STATE + "/full", timeout=300)
-        self.assertEqual(self.read(1, "nodes/node1/lrm_status"), "%200d" % 2999)
+        lab = self.configured(1, UDPU)
+        lab[1].shell("mkdir -p {0}; mount -t tmpfs -o size=4m small {0}".format(STATE))
+        lab[1].boot()
+        lab.wait_writable([1], 20)
+        lab[1].write("early", "without room for a reserve")
+        lab[1].shell("mount -o remount,size=32m " + STATE)
+        lab[1].in_mount("mkdir -p nodes/node1 priv/lock/ha_agent_node1_lock")
+        lab[1].run("python3", "-c", HA_BESIDE_A_BACKUP, STATE + "/full", timeout=300)
+        self.assertEqual(lab[1].read("nodes/node1/lrm_status"), "%200d" % 2999)
 
     def test_an_exceeded_quota_counts_as_a_full_disk(self):
-        self.lab = self.cluster([OURS] * 3)
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.node_env[3] = QUOTA
-        self.boot(1, 2)
-        self.lab.start(3)
-        self.start(3, env=QUOTA)
-        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
-        self.shell(3, "touch " + QUOTA_REACHED)
-        self.write(1, "a", "at the quota")
-        self.wait_status([3], obstacle="disk-full")
-        self.assertIn("disk is full", self.shell(3, "! env %s %s backup /var/lib/pve.db 2>&1" % (
-            " ".join(QUOTA), harness.PVECM)))
-        self.shell(3, "rm " + QUOTA_REACHED)
-        self.assert_nothing_lost(a="at the quota")
+        lab = self.configured(3, UDPU)
+        lab[3].totemd.env = QUOTA
+        lab.boot(1, 2)
+        lab[3].totemd.start()
+        lab[3].mount(env=QUOTA)
+        lab.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
+        lab[3].shell("touch " + QUOTA_REACHED)
+        lab[1].write("a", "at the quota")
+        lab.wait_status([3], obstacle="disk-full")
+        self.assertIn("disk is full", lab[3].run("sh", "-ec", "! env %s %s backup /var/lib/pve.db 2>&1"
+                                                 % (" ".join(QUOTA), harness.PVECM)))
+        lab[3].shell("rm " + QUOTA_REACHED)
+        assert_nothing_lost(lab, a="at the quota")
 
     def test_cfsd_starts_at_its_quota(self):
         """After a crash, so that it has a log to write again, and with a stray file that it cannot move away."""
-        self.ring([OURS])
-        self.write(1, "a", "before")
-        self.kill(1)
-        self.shell(1, "umount -l /etc/pve; chattr -i /etc/pve || true; head -c 100000 /dev/zero >/etc/pve/stray")
-        self.shell(1, "touch " + QUOTA_REACHED)
-        self.start(1, env=QUOTA)
-        self.wait_status([1], obstacle="disk-full")
-        self.assertRegex(self.log(1), "cannot be moved to .*: Disk quota exceeded")
-        self.assertEqual(self.read(1, "a"), "before")
-        self.shell(1, "rm " + QUOTA_REACHED)
-        self.assert_nothing_lost(a="before")
+        lab = self.cluster(1, UDPU)
+        lab[1].write("a", "before")
+        lab[1].cfsd.kill()
+        lab[1].run("sh", "-ec",
+                   "umount -l /etc/pve; chattr -i /etc/pve || true; head -c 100000 /dev/zero >/etc/pve/stray")
+        lab[1].shell("touch " + QUOTA_REACHED)
+        lab[1].mount(env=QUOTA)
+        lab.wait_status([1], obstacle="disk-full")
+        self.assertRegex(lab[1].cfsd.log(), "cannot be moved to .*: Disk quota exceeded")
+        self.assertEqual(lab[1].read("a"), "before")
+        lab[1].shell("rm " + QUOTA_REACHED)
+        assert_nothing_lost(lab, a="before")
 
 
 if __name__ == "__main__":

@@ -7,40 +7,40 @@ import re
 import unittest
 
 import files
-import harness
+from corosync_conf import UDPU
+from lab import ClusterTest
 
 WARNING = "an overloaded node may delay writes"
 
 
-class Precedence(files.FilesTest):
+class Precedence(ClusterTest):
     def setUp(self):
-        self.lab = self.cluster([harness.OURS])
-        self.addCleanup(self.show_cfsd_logs, self.lab)
+        self.configured(1, UDPU)
 
     def permitted(self, command):
-        return self.lab.run(1, "sh", "-c", command + " 2>/dev/null && echo yes", check=False) == "yes\n"
+        return self.lab[1].run("sh", "-c", command + " 2>/dev/null && echo yes", check=False) == "yes\n"
 
     def locked_kb(self):
-        return int(re.search(r"VmLck:\s+(\d+)", self.lab.run(1, "cat", "/proc/%s/status" % self.pid(1)))[1])
+        return int(re.search(r"VmLck:\s+(\d+)", self.lab[1].read("/proc/%s/status" % self.lab[1].cfsd.pid()))[1])
 
     def disk_priorities(self):
-        return set(self.lab.run(1, "sh", "-c", "cd /proc/%s/task; ionice -p *" % self.pid(1)).splitlines())
+        return set(self.lab[1].run("sh", "-c", "cd /proc/%s/task; ionice -p *" % self.lab[1].cfsd.pid()).splitlines())
 
     def test_it_takes_what_this_machine_permits(self):
-        self.start(1, "-l")
+        self.lab[1].mount("-l")
         may_lock, may_raise = self.permitted("ulimit -l unlimited"), self.permitted("ionice -c realtime true")
-        sanitized = "san.so" in self.lab.run(1, "ldd", files.CFSD)  # a sanitizer ignores mlockall
+        sanitized = "san.so" in self.lab[1].run("ldd", files.CFSD)  # a sanitizer ignores mlockall
         self.assertEqual(self.locked_kb() > 0, may_lock and not sanitized)
         self.assertEqual(self.disk_priorities() == {"realtime: prio 7"}, may_raise)
-        self.assertEqual(self.log(1).count(WARNING), 0 if may_lock and may_raise else 1)
+        self.assertEqual(self.lab[1].cfsd.log().count(WARNING), 0 if may_lock and may_raise else 1)
 
     def test_it_runs_in_an_unprivileged_container_and_warns_once(self):
-        self.lab.run(1, "sed", "-i", "/^www-data:/d", "/etc/group")  # the container has only the id of root
-        self.start(1, "-l", env=["prlimit", "--memlock=65536", "unshare", "--map-root-user", "--mount"])
-        inside = ["nsenter", "--target", self.pid(1), "--user", "--mount", "--preserve-credentials"]
-        self.assertEqual(self.lab.run(1, *inside, "sh", "-c", "cd /etc/pve; echo text >file; cat file"), "text\n")
+        self.lab[1].run("sed", "-i", "/^www-data:/d", "/etc/group")  # the container has only the id of root
+        self.lab[1].mount("-l", env=["prlimit", "--memlock=65536", "unshare", "--map-root-user", "--mount"])
+        inside = ["nsenter", "--target", str(self.lab[1].cfsd.pid()), "--user", "--mount", "--preserve-credentials"]
+        self.assertEqual(self.lab[1].run(*inside, "sh", "-c", "cd /etc/pve; echo text >file; cat file"), "text\n")
         self.assertEqual(self.locked_kb(), 0)
-        warning, = [line for line in self.log(1).splitlines() if WARNING in line]
+        warning, = [line for line in self.lab[1].cfsd.log().splitlines() if WARNING in line]
         self.assertRegex(warning, "Could not raise the disk priority: .* not locking memory: ")
 
 

@@ -4,13 +4,15 @@
 import signal
 import unittest
 
+import corosync_conf
 import files
 import harness
-import proxmox_lab
-from admin_lab import HOST_CONF
-from files import MOUNT, STATE
-from harness import OURS, wait_for
-from proxmox_lab import GUEST, KNET, OPTION
+from admin_lab import HOST_CONF, override, reunite, saved_files
+from files import MOUNT, STATE, hang_disk
+from harness import wait_for
+from lab import ClusterTest
+from proxmox_lab import (GUEST, OPTION, proxmox_cluster, proxmox_with_device, run_ha, status_changes,
+                         wait_regular, write_work)
 
 # Each has its own directory, since the kernel runs one rename at a time in a directory.
 KILLED_REPLACES = """cd /etc/pve; for d in d*; do
@@ -19,186 +21,186 @@ KILLED_REPLACES = """cd /etc/pve; for d in d*; do
 done; wait"""
 
 
-class WaitingWrites(proxmox_lab.ProxmoxTest):
+class WaitingWrites(ClusterTest):
     def test_a_killed_copy_does_not_empty_the_file_later(self):
-        self.ring([OURS] * 3, quorum=OPTION, token=8000, **KNET)
-        self.write(1, "storage.cfg", "old")
-        self.spread(1, 3)
-        self.lab.lab("partition", "1,2", "3")
-        self.wait_status([3], 30, writable=False)
-        said = self.shell(3, "timeout 2 cp %s %s/storage.cfg || echo $?" % (HOST_CONF, MOUNT))
+        lab = self.cluster(3, corosync_conf.KNET, token=8000, quorum=OPTION)
+        lab[1].write("storage.cfg", "old")
+        lab.spread(1, 3)
+        lab.partition([1, 2], [3])
+        lab.wait_status([3], 30, writable=False)
+        said = lab[3].run("sh", "-ec", "timeout 2 cp %s %s/storage.cfg || echo $?" % (HOST_CONF, MOUNT))
         self.assertEqual(said.strip(), "124")
-        self.write(1, "storage.cfg", "new")
-        self.heal()
-        self.wait_regular([1, 2, 3])
-        self.write(3, "later", "x")
-        self.assertEqual(self.read(3, "storage.cfg"), "new")
+        lab[1].write("storage.cfg", "new")
+        reunite(lab)
+        wait_regular(lab, [1, 2, 3])
+        lab[3].write("later", "x")
+        self.assertEqual(lab[3].read("storage.cfg"), "new")
 
 
-class Outages(proxmox_lab.ProxmoxTest):
+class Outages(ClusterTest):
     def assert_work_stays(self):
-        self.wait_regular([1, 2, 3])
-        self.assertEqual([len(self.listing(node, "work")) for node in (1, 2, 3)], [100] * 3)
+        wait_regular(self.lab, [1, 2, 3])
+        self.assertEqual([len(self.lab[node].listing("work")) for node in (1, 2, 3)], [100] * 3)
 
     @harness.long_only
     def test_the_majority_is_recabled_first(self):
-        self.begin(3)
-        self.run_ha(1, 2)
-        self.lab.lab("partition", "1", "2", "3")
-        self.override([3])
-        self.work(3)
+        lab = proxmox_cluster(self, 3)
+        run_ha(lab, 1, 2)
+        lab.partition([1], [2], [3])
+        override(lab, [3])
+        write_work(lab[3])
         for node in 1, 2:
-            self.cannot_write(node)
-        self.lab.lab("heal", "1,2", "3")
-        self.wait_regular([1, 2])
-        self.status_changes(1)
-        self.heal()
+            lab[node].cannot_write()
+        lab.lab("heal", "1,2", "3")
+        wait_regular(lab, [1, 2])
+        status_changes(lab[1])
+        reunite(lab)
         self.assert_work_stays()
 
     def restore_two_nodes(self, meanwhile):
-        self.begin(3)
+        lab = proxmox_cluster(self, 3)
         for node in 1, 2:
-            self.stop(node)
-            self.lab.run(node, "cp", "-a", STATE, "/run/image")
+            lab[node].cfsd.stop()
+            lab[node].run("cp", "-a", STATE, "/run/image")
         for node in 1, 2:
-            self.start(node)
-        self.wait_regular([1, 2, 3])
+            lab[node].mount()
+        wait_regular(lab, [1, 2, 3])
         meanwhile()
-        self.power_off(3, 1, 2)
+        lab.kill(3, 1, 2)
         for node in 1, 2:
-            self.shell(node, "rm -rf {0}/* /run/cfsd*; cp -a /run/image/. {0}".format(STATE))
-        self.boot(1, 2)
-        self.wait_regular([1, 2])
+            lab[node].shell("rm -rf {0}/* /run/cfsd*; cp -a /run/image/. {0}".format(STATE))
+        lab.boot(1, 2)
+        wait_regular(lab, [1, 2])
 
     def restart_second(self, nodes):
         for _ in range(4):
-            self.stop(2)
-            self.start(2)
-            self.wait_regular(nodes)
-        self.write(1, "restarted", "x")
+            self.lab[2].cfsd.stop()
+            self.lab[2].mount()
+            wait_regular(self.lab, nodes)
+        self.lab[1].write("restarted", "x")
 
     def test_restored_nodes_boot_before_the_survivor(self):
-        self.restore_two_nodes(lambda: self.work(3))
+        self.restore_two_nodes(lambda: write_work(self.lab[3]))
         self.restart_second([1, 2])
-        self.boot(3)
+        self.lab[3].boot()
         self.assert_work_stays()
-        self.assertEqual(self.saved_files(1), {"restarted": "x"})
+        self.assertEqual(saved_files(self.lab[1]), {"restarted": "x"})
 
     @harness.long_only
     def test_restored_nodes_work_and_the_third_has_seen_more_restarts(self):
         self.restore_two_nodes(lambda: self.restart_second([1, 2, 3]))
-        self.work(1)
-        self.boot(3)
+        write_work(self.lab[1])
+        self.lab[3].boot()
         self.assert_work_stays()
 
     @harness.long_only
     def test_two_nodes_are_rebuilt_from_config_db(self):
-        self.begin(3)
+        lab = proxmox_cluster(self, 3)
         for node in 1, 2:
-            self.pvecm(node, "backup", "/run/config.db")
-        self.work(3)
-        self.power_off(3, 1, 2)
+            lab[node].pvecm("backup", "/run/config.db")
+        write_work(lab[3])
+        lab.kill(3, 1, 2)
         for node in 1, 2:
-            self.shell(node, "rm -rf {0}/* /run/cfsd*; cp /run/config.db {0}".format(STATE))
-        self.boot(1, 2)
-        self.wait_regular([1, 2])
-        self.write(1, "boot", "x")
-        self.boot(3)
+            lab[node].shell("rm -rf {0}/* /run/cfsd*; cp /run/config.db {0}".format(STATE))
+        lab.boot(1, 2)
+        wait_regular(lab, [1, 2])
+        lab[1].write("boot", "x")
+        lab[3].boot()
         self.assert_work_stays()
 
     def delete_guest_on_third(self):
-        self.lab.lab("partition", "1,2", "3")
-        self.override([3])
-        self.shell(3, "rm %s/%s" % (MOUNT, GUEST))
-        self.work(3)
-        self.write(1, "nodes/node1/lrm_status", "x")
+        self.lab.partition([1, 2], [3])
+        override(self.lab, [3])
+        self.lab[3].run("sh", "-ec", "rm %s/%s" % (MOUNT, GUEST))
+        write_work(self.lab[3])
+        self.lab[1].write("nodes/node1/lrm_status", "x")
 
     def test_a_guest_that_the_winner_deleted_is_restored(self):
-        self.begin(3)
+        lab = proxmox_cluster(self, 3)
         self.delete_guest_on_third()
-        self.power_off(1, 2)
-        self.lab.lab("heal")
-        self.boot(1, 2)
+        lab.kill(1, 2)
+        lab.heal()
+        lab.boot(1, 2)
         self.assert_work_stays()
-        wait_for("the saved guest", lambda: GUEST in self.attempt(3, "conflict", "show")[1], 20)
-        self.pvecm(3, "conflict", "restore", "-all", "-force")
-        self.assertEqual(self.read(3, GUEST), "memory: 512")
+        wait_for("the saved guest", lambda: GUEST in lab[3].pvecm("conflict", "show", check=False), 20)
+        lab[3].pvecm("conflict", "restore", "-all", "-force")
+        self.assertEqual(lab[3].read(GUEST), "memory: 512")
 
     def replace_cfsd(self, node, programs):
-        self.stop(node)
+        self.lab[node].cfsd.stop()
         self.lab.programs[node] = programs
-        self.start(node)
-        self.wait_regular([1, 2, 3])
+        self.lab[node].mount()
+        wait_regular(self.lab, [1, 2, 3])
 
     @harness.long_only
     def test_two_histories_meet_halfway_through_an_upgrade(self):
-        self.begin(3)
+        lab = proxmox_cluster(self, 3)
         for older in 1, 3:
             self.replace_cfsd(older, harness.released())
             self.delete_guest_on_third()
-            self.heal()
-            self.wait_regular([1, 2, 3])
+            reunite(lab)
+            wait_regular(lab, [1, 2, 3])
             self.replace_cfsd(older, harness.BIN)
-            self.assertEqual(self.read(3, GUEST), "memory: 512")
-            self.assertNotRegex(self.log(older), "cannot be read|newer protocol")
+            self.assertEqual(lab[3].read(GUEST), "memory: 512")
+            self.assertNotRegex(lab[older].cfsd.log(), "cannot be read|newer protocol")
 
 
-class UnacknowledgedTail(proxmox_lab.DeviceTest):
+class UnacknowledgedTail(ClusterTest):
     def write_stays(self, restart):
         """Node 1 stores most of 12 replaces of node 2 after their callers were killed, and after a cut."""
-        self.shell(2, "cd %s; mkdir $(seq -f d%%g 12)" % MOUNT)
-        self.signal(1, signal.SIGSTOP)
-        self.shell(2, KILLED_REPLACES)
+        self.lab[2].run("sh", "-ec", "cd %s; mkdir $(seq -f d%%g 12)" % MOUNT)
+        self.lab[1].cfsd.signal(signal.SIGSTOP)
+        self.lab[2].run("sh", "-ec", KILLED_REPLACES)
         self.lab.lab("partition", "1", "2,3" if restart else "2")
         if restart:
-            self.kill(2)
-        self.signal(1, signal.SIGCONT)
+            self.lab[2].cfsd.kill()
+        self.lab[1].cfsd.signal(signal.SIGCONT)
         # Fewer than half of them are kept back for the next batch; which ones depends on their order of arrival.
-        wait_for("the tail", lambda: len(self.shell(1, "find %s/d* -name f" % MOUNT).split()) > 6, 20)
+        wait_for("the tail", lambda: len(self.lab[1].run("sh", "-ec", "find %s/d* -name f" % MOUNT).split()) > 6, 20)
         self.lab.wait_members([2], 60)
         if restart:
-            self.start(2)
-        self.wait_status([2], 60, writable=True, synced=[2])
-        self.write(2, GUEST, "acknowledged")
-        self.heal()
-        self.wait_regular([1, 2])
-        self.assertEqual([self.read(node, GUEST) for node in (1, 2)], ["acknowledged"] * 2)
+            self.lab[2].mount()
+        self.lab.wait_status([2], 60, writable=True, synced=[2])
+        self.lab[2].write(GUEST, "acknowledged")
+        reunite(self.lab)
+        wait_regular(self.lab, [1, 2])
+        self.assertEqual([self.lab[node].read(GUEST) for node in (1, 2)], ["acknowledged"] * 2)
 
     def test_with_two_node(self):
-        self.begin(2, OPTION + "two_node: 1")
+        proxmox_cluster(self, 2, OPTION + "two_node: 1")
         self.write_stays(restart=False)
 
     @harness.long_only
     def test_with_a_device_and_a_restart_of_the_survivor(self):
-        self.begin_with_device()
+        proxmox_with_device(self)
         self.write_stays(restart=True)
 
 
 @harness.long_only
-class StalledMember(proxmox_lab.DeviceTest):
+class StalledMember(ClusterTest):
     def goes_on_and_is_cut_off(self, resume):
-        self.shell(1, "mkdir -p %s/priv/lock/held" % MOUNT)
-        self.work(1)
-        self.lab.lab("partition", "1", "2,3")
+        self.lab[1].run("sh", "-ec", "mkdir -p %s/priv/lock/held" % MOUNT)
+        write_work(self.lab[1])
+        self.lab.partition([1], [2, 3])
         self.lab.wait_members([2], 60)
         resume()
-        self.wait_status([2], 40, writable=True, synced=[2])
-        self.assertEqual(len(self.listing(2, "work")), 100)
-        self.assertIn("File exists", self.lab.run(2, "mkdir", MOUNT + "/priv/lock/held", check=False))
+        self.lab.wait_status([2], 40, writable=True, synced=[2])
+        self.assertEqual(len(self.lab[2].listing("work")), 100)
+        self.assertIn("File exists", self.lab[2].run("mkdir", MOUNT + "/priv/lock/held", check=False))
 
     def test_its_cfsd_stood_still(self):
-        self.begin_with_device()
-        self.signal(2, signal.SIGSTOP)
-        self.goes_on_and_is_cut_off(lambda: self.signal(2, signal.SIGCONT))
+        lab = proxmox_with_device(self)
+        lab[2].cfsd.signal(signal.SIGSTOP)
+        self.goes_on_and_is_cut_off(lambda: lab[2].cfsd.signal(signal.SIGCONT))
 
     def test_its_disk_stood_still(self):
-        self.begin_with_device()
-        self.stop(2)
-        self.start(2, env=files.SLOW_DISK)
-        self.wait_regular([1, 2])
-        self.write(2, "before", "x")
-        self.hang_disk(2, 35000)
-        self.goes_on_and_is_cut_off(lambda: self.hang_disk(2, 0))
+        lab = proxmox_with_device(self)
+        lab[2].cfsd.stop()
+        lab[2].mount(env=files.SLOW_DISK)
+        wait_regular(lab, [1, 2])
+        lab[2].write("before", "x")
+        hang_disk(lab[2], 35000)
+        self.goes_on_and_is_cut_off(lambda: hang_disk(lab[2], 0))
 
 
 if __name__ == "__main__":

@@ -9,8 +9,10 @@ import unittest
 
 import files
 import harness
+from corosync_conf import UDPU
 from files import MOUNT
-from harness import OURS, PVECM
+from harness import PVECM
+from lab import ClusterTest
 
 # Opens PATH with the named FLAGS. For each line of input it writes that, lets a child close the file, and prints
 # the errno of the write.
@@ -31,10 +33,10 @@ for line in sys.stdin:
 """
 
 
-class Writes(files.FilesTest):
+class Writes(ClusterTest):
     def hold(self, node, name, *flags):
-        holder = self.lab.popen(node, "python3", "-c", HOLDER, MOUNT + "/" + name, "O_WRONLY", "O_CREAT", *flags,
-                                stdin=subprocess.PIPE)
+        holder = self.lab[node].popen("python3", "-c", HOLDER, MOUNT + "/" + name, "O_WRONLY",
+                                      "O_CREAT", *flags, stdin=subprocess.PIPE)
         self.addCleanup(holder.stdin.close)
         self.assertEqual(holder.stdout.readline().strip(), "open")
         return holder
@@ -45,10 +47,10 @@ class Writes(files.FilesTest):
 
     def appends_of_two_nodes_are_all_there(self):
         script = 'for i in $(seq 200); do echo "node$0 line $i" >>%s/log || exit; done' % MOUNT
-        harness.finish([self.lab.popen(node, "sh", "-c", script, str(node)) for node in (1, 2)], 60)
+        harness.finish([self.lab[node].popen("sh", "-c", script, str(node)) for node in (1, 2)], 60)
         for node in 1, 2:
-            self.spread(node, 3)
-        lines = self.read(3, "log").splitlines()
+            self.lab.spread(node, 3)
+        lines = self.lab[3].read("log").splitlines()
         self.assertEqual(len(lines), 400)
         for name in "node1", "node2":
             self.assertEqual([line for line in lines if line.startswith(name)],
@@ -57,54 +59,54 @@ class Writes(files.FilesTest):
     def limits_are_taken_as_people_write_them(self):
         def write(text):
             script = 'printf "$0" 2>/dev/null >%s/.limits' % MOUNT  # bash writes each line by itself
-            return self.lab.popen(1, "bash", "-c", script, text).wait(30)
+            return self.lab[1].popen("bash", "-c", script, text).wait(30)
         forms = ("inodes %d\r\n", "inodes %d \n", "\n inodes\t%d\n\n", "\ufeffinodes %d\n",
                  "inodes %d\nname_bytes 256\n")
         for number, form in enumerate(forms, 300000):
             self.assertEqual(write(form % number), 0, form)
-            self.assertIn("inodes %d\n" % number, self.read(1, ".limits"))
-        before = self.read(1, ".limits")
+            self.assertIn("inodes %d\n" % number, self.lab[1].read(".limits"))
+        before = self.lab[1].read(".limits")
         for text, why in (("inodes 30", "end the last line with a newline"), ("inodes 1M\n", "each line must be"),
                           ("inodes 0\n", "file_bytes must be at most")):
             self.assertNotEqual(write(text), 0)
-            self.wait_log(1, '.limits" failed: Invalid argument; ' + why)
-        self.assertEqual(self.read(1, ".limits"), before)
+            self.lab[1].cfsd.wait_log('.limits" failed: Invalid argument; ' + why)
+        self.assertEqual(self.lab[1].read(".limits"), before)
 
     def a_write_survives_the_death_of_cfsd(self):
         self.assertEqual(self.write_through(self.hold(1, "synced", "O_SYNC"), "stored"), 0)
-        self.kill(1)
-        self.wait_status([2], writable=True, synced=[2, 3])
-        self.assertEqual(self.read(2, "synced"), "stored\n")
-        self.start(1)
-        self.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
+        self.lab[1].cfsd.kill()
+        self.lab.wait_status([2], writable=True, synced=[2, 3])
+        self.assertEqual(self.lab[2].read("synced"), "stored\n")
+        self.lab[1].mount()
+        self.lab.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
 
     def a_write_that_is_cut_off_fails(self):
-        self.write(1, "cut", "before\n")
+        self.lab[1].write("cut", "before\n")
         holder = self.hold(1, "forked")
-        self.lab.lab("partition", "1", "2,3")
+        self.lab.partition([1], [2, 3])
         start = time.monotonic()
-        shell = self.lab.popen(1, "sh", "-c", "echo x >>%s/cut" % MOUNT)
+        shell = self.lab[1].popen("sh", "-c", "echo x >>%s/cut" % MOUNT)
         self.assertIn(self.write_through(holder, "x"), (errno.ETIMEDOUT, errno.EACCES))
         self.assertNotEqual(shell.wait(30), 0)
         self.assertLess(time.monotonic() - start, 12, "the ring notices within 3.6 s, and writes wait as long again")
         for name in "cut", "forked":
-            self.wait_log(1, 'writing to "%s/%s" failed: ' % (MOUNT, name))
+            self.lab[1].cfsd.wait_log('writing to "%s/%s" failed: ' % (MOUNT, name))
 
     def a_file_of_the_discarded_side_is_stale(self):
         """Node 1 is still cut off."""
         self.lab.wait_members([1], 15, quorate=False)
-        self.lab.run(1, PVECM, "expected", "1", "-yes")
-        self.wait_writable([1, 2, 3])
+        self.lab[1].run(PVECM, "expected", "1", "-yes")
+        self.lab.wait_writable([1, 2, 3], 20)
         holder = self.hold(1, "minority")
-        self.write(2, "majority", "kept")
-        self.lab.lab("heal")
-        self.wait_status([1, 2, 3], 30, writable=True, synced=[1, 2, 3])
+        self.lab[2].write("majority", "kept")
+        self.lab.heal()
+        self.lab.wait_status([1, 2, 3], 30, writable=True, synced=[1, 2, 3])
         self.assertEqual(self.write_through(holder, "overwritten"), errno.ESTALE)
-        self.assertEqual(self.read(1, "majority"), "kept")
-        self.assertEqual(self.read(1, "cut"), "before\n")
+        self.assertEqual(self.lab[1].read("majority"), "kept")
+        self.assertEqual(self.lab[1].read("cut"), "before\n")
 
     def test_three_nodes(self):
-        self.ring([OURS] * 3)
+        self.cluster(3, UDPU)
         self.appends_of_two_nodes_are_all_there()
         self.limits_are_taken_as_people_write_them()
         self.a_write_survives_the_death_of_cfsd()
@@ -112,23 +114,22 @@ class Writes(files.FilesTest):
         self.a_file_of_the_discarded_side_is_stale()
 
     def test_a_full_disk_gives_the_true_result(self):
-        self.lab = self.cluster([OURS] * 3)
-        self.addCleanup(self.show_cfsd_logs, self.lab)
+        lab = self.configured(3, UDPU)
         state = os.path.dirname(files.DATABASE)
-        self.lab.run(3, "sh", "-c", "mkdir -p %s && mount -t tmpfs -o size=3m tmpfs %s" % (state, state))
-        self.lab.start()
+        lab[3].run("sh", "-c", "mkdir -p %s && mount -t tmpfs -o size=3m tmpfs %s" % (state, state))
+        lab.start_ring()
         for node in 1, 2, 3:
-            self.start(node)
-        self.wait_status([1, 2, 3], 30, writable=True, synced=[1, 2, 3])
+            lab[node].mount()
+        lab.wait_status([1, 2, 3], 30, writable=True, synced=[1, 2, 3])
         holder = self.hold(3, "log", "O_APPEND")
-        self.lab.run(3, "sh", "-c", "head -c 100M /dev/zero >%s/other" % state, check=False)
+        lab[3].run("sh", "-c", "head -c 100M /dev/zero >%s/other" % state, check=False)
         start = time.monotonic()
         line, written = "x" * 20000, 0
         while (error := self.write_through(holder, line)) == 0:
             written += len(line) + 1
         self.assertEqual(error, errno.ENOSPC)
         self.assertLess(time.monotonic() - start, 8)
-        self.assertEqual(len(self.read(1, "log")), written)
+        self.assertEqual(len(lab[1].read("log")), written)
 
 
 if __name__ == "__main__":

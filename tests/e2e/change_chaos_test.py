@@ -22,6 +22,8 @@ import unittest
 import changes
 import harness
 import health_lab
+from changes import sealed_cluster
+from lab import ClusterTest
 from machines import CONF, SHARED_CONF
 
 SECONDS = int(os.environ.get("QUORATE_SECONDS", "420"))
@@ -84,43 +86,43 @@ def networks_by_link(text):
 
 
 @harness.long_only
-class Chaos(changes.ChangeTest):
+class Chaos(ClusterTest):
     def tell(self, text):
         print("%6.1f %s" % (time.monotonic() - self.began, text), flush=True)
 
     def read(self, node, path):
-        status, out, _ = self.lab.attempt(node, "cat", path)
+        status, out, _ = self.lab[node].attempt("cat", path)
         return out if status == 0 else ""
 
-    def configured(self):
+    def with_a_file(self):
         return [node for node in MACHINES if self.read(node, CONF)]
 
     # ---- faults --------------------------------------------------------------------------------
 
     def kill(self):
-        node = self.random.choice(self.nodes)
+        node = self.random.choice(self.lab.listed)
         programs = self.random.choice((["cfsd"], ["totemd"], ["cfsd", "totemd"]))
         self.tell("kill %s on node%d" % (" and ".join(programs), node))
         for program in programs:
-            self.lab.end(node, program)
+            self.lab[node].kill(program, wait=False)
 
     def cut(self):
-        side = self.random.sample(self.nodes, self.random.randint(1, max(1, len(self.nodes) // 2)))
+        side = self.random.sample(self.lab.listed, self.random.randint(1, max(1, len(self.lab.listed) // 2)))
         self.tell("cut off %s" % side)
         groups = (side, [node for node in MACHINES if node not in side])
         self.lab.lab("heal", *(",".join(map(str, group)) for group in groups))
         return side
 
     def fill(self):
-        node = self.random.choice(self.nodes)
+        node = self.random.choice(self.lab.listed)
         self.tell("fill the disk of node%d" % node)
-        changes.fill_disk(self.lab, node)
+        changes.fill_disk(self.lab[node])
 
     def override(self):
         side = self.cut()
 
         def votes_of_the_side():
-            status = self.lab.attempt(side[0], "pvecm", "status")[1]
+            status = self.lab[side[0]].attempt("pvecm", "status")[1]
             found = re.search(r"(?s)Nodes: +(\d+).*Total votes: +(\d+)", status)
             return found and int(found.group(1)) <= len(side) and found.group(2)
         if votes := within(8, votes_of_the_side):
@@ -131,33 +133,34 @@ class Chaos(changes.ChangeTest):
     def rival_changes(self):
         """Both sides of a cut change the cluster."""
         side = self.override()
-        for nodes in (side, [node for node in self.nodes if node not in side] or side):
+        for nodes in (side, [node for node in self.lab.listed if node not in side] or side):
             self.change(nodes)
 
     def mend(self):
         self.tell("mend everything")
-        self.lab.lab("heal")
+        self.lab.heal()
         joining = [one.node for one in self.commands if one.words[0] == "add" and one.child.poll() is None]
         for node in MACHINES:
-            changes.free_disk(self.lab, node)
+            changes.free_disk(self.lab[node])
             if node not in joining and self.read(node, CONF):
-                self.lab.start_daemons(node, [name for name in ("totemd", "cfsd") if not self.lab.runs(node, name)])
+                for name in [name for name in ("totemd", "cfsd") if not self.lab[node].runs(name)]:
+                    self.lab[node].start(name)
 
     def revive_devices(self):
         """corosync-qdevice ends with totemd, and systemd would start it again."""
-        for node in self.configured():
-            if "model: net" in self.read(node, CONF) and not self.lab.runs(node, "corosync-qdevic"):
-                self.lab.attempt(node, "sh", "-c", "mkdir -p /run/corosync-qdevice; corosync-qdevice >/dev/null 2>&1")
+        for node in self.with_a_file():
+            if "model: net" in self.read(node, CONF) and not self.lab[node].runs("corosync-qdevic"):
+                self.lab[node].attempt("sh", "-c", "mkdir -p /run/corosync-qdevice; corosync-qdevice >/dev/null 2>&1")
 
     # ---- changes: each gets a member and its corosync.conf, and may find nothing to do --------
 
     def join(self, node, host, text):
         links = [word for link, network in networks_by_link(text).items()
-                 for word in ("-link%d" % link, self.lab.address(node, network))]
+                 for word in ("-link%d" % link, self.lab[node].address(network))]
         return Command(node, ["add", "node%d" % host, "-nodeid", str(node), *links], ("name: node%d" % node, True))
 
     def add(self, node, text):
-        busy = self.configured() + [one.node for one in self.commands]
+        busy = self.with_a_file() + [one.node for one in self.commands]
         spare = [machine for machine in MACHINES if machine not in busy]
         return spare and "model: net" not in text and self.join(self.random.choice(spare), node, text)
 
@@ -174,7 +177,7 @@ class Chaos(changes.ChangeTest):
         if 7 in links or not free:
             return None
         network = self.random.choice(free)
-        addresses = ["node%d=%s" % (each, self.lab.address(each, network)) for each in listed(text)]
+        addresses = ["node%d=%s" % (each, self.lab[each].address(network)) for each in listed(text)]
         link = self.random.choice(sorted(links))
         if self.random.random() < 0.5:
             return Command(node, ["link", "move", str(link), *addresses],
@@ -190,7 +193,7 @@ class Chaos(changes.ChangeTest):
             entry = r"(nodeid: %d\n)(\s+quorum_votes: \d+\n)?" % self.random.choice(listed(text))
             text = re.sub(entry, r"\1    quorum_votes: %d\n" % self.random.choice((1, 1, 2)), text)
         path = "/run/new-%d" % len(self.commands)
-        self.lab.write(node, path, text)
+        self.lab[node].write(path, text)
         return Command(node, ["config", "apply", path], (token, True))
 
     def rotate_key(self, node, _):
@@ -199,11 +202,11 @@ class Chaos(changes.ChangeTest):
     def qdevice(self, node, text):
         if "model: net" in text:
             return Command(node, ["qdevice", "remove"], ("model: net", False))
-        setup = Command(node, ["qdevice", "setup", self.lab.address(ARBITER)], ("model: net", True))
+        setup = Command(node, ["qdevice", "setup", self.lab[ARBITER].address()], ("model: net", True))
         return len(listed(text)) % 2 == 0 and setup
 
     def change(self, nodes=None):
-        node = self.random.choice(nodes or self.nodes)
+        node = self.random.choice(nodes or self.lab.listed)
         text = self.read(node, CONF)
         kinds = [self.add, self.add, self.delnode, self.link, self.link, self.apply, self.rotate_key, self.qdevice]
         self.random.shuffle(kinds)
@@ -213,8 +216,8 @@ class Chaos(changes.ChangeTest):
     def launch(self, command, seconds=300):
         self.tell("node%d: pvecm %s%s" % (command.node, " ".join(command.words),
                                           ", killed after %.1f s" % seconds if seconds < 30 else ""))
-        command.child = self.lab.background(command.node, "timeout", "--foreground", "-s", "KILL", "%.1f" % seconds,
-                                            "pvecm", *command.words)
+        command.child = self.lab[command.node].popen("timeout", "--foreground", "-s", "KILL",
+                                                     "%.1f" % seconds, "pvecm", *command.words)
         self.commands.append(command)
         return command
 
@@ -234,7 +237,7 @@ class Chaos(changes.ChangeTest):
     def one_cluster(self):
         """The nodes of the cluster, if they all agree and can write, and no other machine can."""
         self.revive_devices()
-        states = {node: self.lab.files_status(node) for node in self.configured()}
+        states = {node: self.lab[node].status() for node in self.with_a_file()}
         nodes = [node for node, state in states.items() if state.get("writable")]
         texts = {self.read(node, path) for node in nodes for path in (CONF, SHARED_CONF)}
         agreed = len(texts) == 1 and listed(texts.pop()) == nodes and all(
@@ -242,14 +245,14 @@ class Chaos(changes.ChangeTest):
         return nodes if agreed else None
 
     def report(self, node):
-        problems = self.lab.attempt(node, "pvecm", "explain")[1].split("\nRecent changes")[0]
-        rivals = re.findall("corosync.conf differs.*\n", self.lab.log(node)[self.log_sizes[node]:])
-        text = "".join(self.lab.attempt(node, "pvecm", "status")[1:]) + problems + "".join(rivals[-1:])
+        problems = self.lab[node].attempt("pvecm", "explain")[1].split("\nRecent changes")[0]
+        rivals = re.findall("corosync.conf differs.*\n", self.lab[node].totemd.log()[self.log_sizes[node]:])
+        text = "".join(self.lab[node].attempt("pvecm", "status")[1:]) + problems + "".join(rivals[-1:])
         # Here a node's id is at another address only after another machine has got it.
         return re.sub("If that entry means this machine.*", "", text)
 
     def reports(self):
-        return {node: self.report(node) for node in self.configured()}
+        return {node: self.report(node) for node in self.with_a_file()}
 
     def advice(self):
         reports = {node: " ".join(report.split()) for node, report in self.reports().items()}
@@ -267,9 +270,9 @@ class Chaos(changes.ChangeTest):
             words = command.split()[1:]
             if command.startswith("scp"):  # the lab has no sftp, and no systemd for the restart that follows
                 self.tell("node%d: %s" % (node, command))
-                self.lab.write(node, CONF, self.read(int(re.search(r"(\d):", command).group(1)), CONF))
-                self.lab.stop_daemons(node, ["totemd"])
-                self.lab.start_daemons(node, ["totemd"])
+                self.lab[node].write(CONF, self.read(int(re.search(r"(\d):", command).group(1)), CONF))
+                self.lab[node].stop("totemd")
+                self.lab[node].totemd.start()
                 return
             if words == ["leave"]:
                 self.collect(node)
@@ -279,7 +282,7 @@ class Chaos(changes.ChangeTest):
     def repeat(self, command):
         again = Command(command.node, command.words, command.effect)
         if command.words[0] == "add":
-            writable = [node for node in self.nodes if self.lab.files_status(node).get("writable")]
+            writable = [node for node in self.lab.listed if node.status().get("writable")]
             host = (writable or [int(command.words[1][-1])])[0]
             again = self.join(command.node, host, self.read(host, CONF))
         return self.wait_for_command(self.launch(again))
@@ -304,17 +307,17 @@ class Chaos(changes.ChangeTest):
     # ---- checks --------------------------------------------------------------------------------
 
     def intact_files(self, node, directory):
-        lines = self.lab.attempt(node, "grep", "-rs", "", directory)[1].splitlines()
+        lines = self.lab[node].attempt("grep", "-rs", "", directory)[1].splitlines()
         return {content for path, _, content in (line.rpartition(":") for line in lines)
                 if os.path.basename(path) == content}
 
     def saved_sets(self, node):
-        status, out, _ = self.lab.attempt(node, "pvecm", "conflict", "show", "-json")
+        status, out, _ = self.lab[node].attempt("pvecm", "conflict", "show", "-json")
         return [saved["id"] for saved in json.loads(out)["saved"]] if status == 0 else []
 
     def collect_saved(self, node):
         for saved in self.saved_sets(node):
-            self.lab.attempt(node, "pvecm", "conflict", "restore", "-set", saved, "-to", "/run/saved-" + saved)
+            self.lab[node].attempt("pvecm", "conflict", "restore", "-set", saved, "-to", "/run/saved-" + saved)
             self.kept_elsewhere |= self.intact_files(node, "/run/saved-" + saved)
 
     def collect(self, node):
@@ -324,11 +327,11 @@ class Chaos(changes.ChangeTest):
 
     def check_files(self):
         acknowledged = {name for node in MACHINES for name in self.read(node, "/run/acknowledged").split()}
-        for node in set(self.configured()) - set(self.nodes):
+        for node in set(self.with_a_file()) - set(self.lab.listed):
             self.collect(node)
-        self.collect_saved(self.nodes[0])
-        for node in self.nodes:
-            self.lab.shell(node, "echo %d >/etc/pve/mark" % node)
+        self.collect_saved(self.lab.listed[0])
+        for node in self.lab.listed:
+            node.shell("echo %d >/etc/pve/mark" % node)
             missing = acknowledged - self.intact_files(node, "/etc/pve/chaos")
             self.assertEqual(missing - self.kept_elsewhere, set(), "lost on node%d" % node)
             if not self.overridden:
@@ -342,42 +345,42 @@ class Chaos(changes.ChangeTest):
         last = self.commands[-1] if self.commands else None
         if len(subjects) == 1 and last.status == 0 and last.effect and not self.overridden:
             pattern, present = last.effect
-            self.assertEqual(bool(re.search(pattern, self.read(self.nodes[0], CONF))), present, last)
+            self.assertEqual(bool(re.search(pattern, self.read(self.lab.listed[0], CONF))), present, last)
 
     def listed_problems(self, node):
         """Without saved changes and the lock of a killed pvecm, which are still there, and without the warning that
         lasts for a day after an override."""
         self.revive_devices()
-        said = json.loads(self.lab.attempt(node, "pvecm", "explain", "-json", "-last", "0")[1])
+        said = json.loads(self.lab[node].attempt("pvecm", "explain", "-json", "-last", "0")[1])
         true = health_lab.OF_THE_MACHINE | {"saved_changes"}
         true |= {"override_kept"} if self.ever_overridden else set()
-        true |= {"stale_lock"} if self.lab.run(node, "ls", "/etc/pve/priv/lock", check=False) else set()
+        true |= {"stale_lock"} if self.lab[node].run("ls", "/etc/pve/priv/lock", check=False) else set()
         return [finding for finding in health_lab.ongoing(said) if finding["cause"] not in true]
 
     def check_problems(self):
         for node in MACHINES:
             self.assertEqual(self.read(node, "/run/unexplained"), "", "writes failed on node%d" % node)
-        for node in self.nodes:
+        for node in self.lab.listed:
             within(90, lambda: not self.listed_problems(node))
             self.assertEqual(self.listed_problems(node), [], "on node%d" % node)
 
     def discard_undone_changes(self):
         """A change under an override may lose. Its copy is then a problem until it is removed, as the advice says."""
-        for node in self.nodes:
-            if copies := self.lab.shell(node, "rm -fv %s.rival-*" % CONF):
+        for node in self.lab.listed:
+            if copies := node.shell("rm -fv %s.rival-*" % CONF):
                 self.tell("node%d: %s" % (node, " ".join(copies.split())))
 
     def reset_removed_machines(self):
         for node in MACHINES:
-            if node not in self.nodes and (self.read(node, CONF) or self.read(node, JOURNAL)):
-                self.lab.pvecm(node, "leave", "-yes")
+            if node not in self.lab.listed and (self.read(node, CONF) or self.read(node, JOURNAL)):
+                self.lab[node].pvecm("leave", "-yes")
             # They were collected, and would keep the machine from joining again.
-            if node not in self.nodes and self.saved_sets(node):
-                self.lab.pvecm(node, "conflict", "dismiss", "-yes")
+            if node not in self.lab.listed and self.saved_sets(node):
+                self.lab[node].pvecm("conflict", "dismiss", "-yes")
 
     def episode(self):
         self.commands = []
-        self.log_sizes = {node: len(self.lab.log(node)) for node in MACHINES}
+        self.log_sizes = {node: len(self.lab[node].totemd.log()) for node in MACHINES}
         self.overridden = False
         faults = [self.kill, self.cut, self.fill, self.override] * 3 + [self.mend]
         events = [self.random.choice(faults) for _ in range(self.random.randint(1, 3))]
@@ -388,25 +391,25 @@ class Chaos(changes.ChangeTest):
             time.sleep(self.random.choice((0.3, 1.5, 6)) * self.random.uniform(0.5, 1.5))
         if self.random.random() < 0.6:
             within(15, lambda: all(one.child.poll() is not None for one in self.commands))
-        self.nodes = self.recover()
+        self.lab.listed = [self.lab[node] for node in self.recover()]
         self.check_files()
         self.check_last_change()
         self.reset_removed_machines()
         if self.overridden:
             self.discard_undone_changes()
         self.check_problems()
-        self.tell("one cluster of %s; %d files acknowledged\n" % (self.nodes, self.acknowledged))
+        self.tell("one cluster of %s; %d files acknowledged\n" % (self.lab.listed, self.acknowledged))
 
     def test_changes_among_faults(self):
         self.random = random.Random(harness.seed())
-        lab = self.start(3, networks=NETWORKS, spare=3, token=2000)
+        lab = sealed_cluster(self, 3, networks=NETWORKS, spare=3, token=2000)
         changes.install_device_programs(lab)
-        changes.start_arbiter(lab, ARBITER)
+        changes.start_arbiter(lab[ARBITER])
         # As pvecm would have made them. Once a node has joined, health expects a directory for each.
-        lab.run(1, "mkdir", "-p", "/etc/pve/chaos", *("/etc/pve/nodes/node%d" % node for node in self.nodes))
+        lab[1].run("mkdir", "-p", "/etc/pve/chaos", *("/etc/pve/nodes/node%d" % node for node in lab.listed))
         for node in MACHINES:
-            lab.background(node, "bash", "-c", WRITER)
-            lab.background(node, "bash", "-c", WATCHER)
+            lab[node].popen("bash", "-c", WRITER)
+            lab[node].popen("bash", "-c", WATCHER)
         self.began = time.monotonic()
         self.kept_elsewhere, self.excused = set(), set()
         self.ever_overridden = False

@@ -1,6 +1,7 @@
 """Writers on every mount of a cluster while daemons die and networks are cut, by one random seed."""
 
 import contextlib
+import dataclasses
 import json
 import os
 import random
@@ -11,8 +12,10 @@ import files
 import harness
 import shell_appends
 import write_history
-from harness import OURS, wait_for
+from corosync_conf import UDPU
+from harness import checks, wait_for
 
+QUICK = dataclasses.replace(UDPU, token=500)
 KINDS = ("totemd", "cfsd")
 WRITERS = 16
 APPENDS = files.MOUNT + "/appends"
@@ -38,20 +41,17 @@ def sufficient(nodes, count):
     return 2 * len(nodes) > count or (2 * len(nodes) == count and 1 in nodes)
 
 
-class ChaosTest(files.FilesTest):
-    writer_pause_us = 5000
-    shell_pause = 0.05
-
-    def storm(self, count, only_shells=False, **options):
-        """A cluster of `count` with writers and appending shells on every node, and nothing wrong yet."""
+class Chaos:
+    def __init__(self, test, only_shells=False, writer_pause_us=5000, shell_pause=0.05):
+        """The test's cluster with writers and appending shells on every node, and nothing wrong yet."""
+        self.lab, self.writer_pause_us, self.shell_pause = test.lab, writer_pause_us, shell_pause
         self.seed = harness.seed()
         self.random = random.Random(self.seed)
-        self.ring([OURS] * count, token=options.pop("token", 500), **options)
         self.cuts, self.open_cuts, self.dead, self.story = [], [], set(), []
         self.logs, self.writers = {}, []
-        self.addCleanup(self.keep_evidence)
+        test.addCleanup(self.keep_evidence, test)
         for name in ("", "/shared", "/claims", *("/w%d" % i for i in range(WRITERS))):
-            self.lab.run(1, "mkdir", files.MOUNT + "/chaos" + name)
+            self.lab[1].run("mkdir", files.MOUNT + "/chaos" + name)
         self.start_shells()
         if not only_shells:
             self.start_writers()
@@ -59,17 +59,15 @@ class ChaosTest(files.FilesTest):
     def tell(self, text):
         self.story.append("%.3f %s" % (clock() / 1e9, text))
 
-    def keep_evidence(self):
+    def keep_evidence(self, test):
         """Of a test that failed: what was done, and every log, in a directory that stays."""
-        if not harness.failed(self):
+        if not harness.failed(test):
             return
-        kept = "%s-%s-%d" % (self.lab.state.replace("quorate-lab", "quorate-chaos"),
-                             self._testMethodName, self.seed)
+        kept = "%s-%s-%d" % (self.lab.state.replace("quorate-lab", "quorate-chaos"), "test_" + self.lab.case, self.seed)
         os.makedirs(kept)
         harness.subprocess.run(["cp", "-r", os.path.join(self.lab.state, "log"), kept], check=True)
-        for node in self.lab.nodes():
-            self.lab.run(node, "cp", "-r", files.MOUNT + "/chaos",
-                         os.path.join(kept, "files%d" % node), check=False)
+        for node in self.lab:
+            node.run("cp", "-r", files.MOUNT + "/chaos", os.path.join(kept, "files%d" % node), check=False)
         with open(os.path.join(kept, "story"), "w") as file:
             file.write("\n".join(self.story) + "\n")
         print("---- seed %d; logs are kept in %s\n%s" % (
@@ -78,12 +76,12 @@ class ChaosTest(files.FilesTest):
     # ---- writers ---------------------------------------------------------------------------
 
     def start_shells(self):
-        self.lab.run(1, "mkdir", APPENDS)
-        self.shell_logs = [os.path.join(self.lab.state, "log", "shell%d" % n) for n in self.lab.nodes()]
+        self.lab[1].run("mkdir", APPENDS)
+        self.shell_logs = [os.path.join(self.lab.state, "log", "shell%d" % n) for n in self.lab]
         for node, log in zip(self.lab.nodes(), self.shell_logs):
             open(log, "w").close()
-            self.writers.append(self.lab.popen(node, "sh", "-c", shell_appends.SCRIPT, "sh", str(node),
-                                               APPENDS, log, str(self.shell_pause)))
+            self.writers.append(self.lab[node].popen("sh", "-c", shell_appends.SCRIPT, "sh",
+                                                     str(node), APPENDS, log, str(self.shell_pause)))
 
     def told_to_shells(self):
         told = {}
@@ -94,19 +92,19 @@ class ChaosTest(files.FilesTest):
 
     def lines_below(self, node, directory):
         script = 'find "$0" -type f -name "lines*" | sort -V | xargs -r cat'
-        return self.lab.run(node, "sh", "-c", script, directory).splitlines()
+        return self.lab[node].run("sh", "-c", script, directory).splitlines()
 
     def judge_shells(self, name, saved=()):
         """After the writers' end. `saved`: lines that could be restored."""
         found = {}
-        wait_for("equal appends", lambda: found.update({n: self.lines_below(n, APPENDS) for n in self.lab.nodes()})
+        wait_for("equal appends", lambda: found.update({n: self.lines_below(n, APPENDS) for n in self.lab})
                  or all(lines == found[1] for lines in found.values()), 10)
         told = self.told_to_shells()
         violations = shell_appends.violations(told, found[1], saved)
         harness.record("cfsd chaos", name, "%d of %d appends acknowledged, %d of them only saved, %d violations" % (
             sum(told.values()), len(told), len(shell_appends.lost(told, found[1])), len(violations)))
-        self.assertEqual(violations, [], "\n".join(violations[:20]))
-        self.assertGreater(sum(told.values()), 10)
+        checks.assertEqual(violations, [], "\n".join(violations[:20]))
+        checks.assertGreater(sum(told.values()), 10)
 
     def start_writers(self):
         nodes = self.lab.nodes()
@@ -114,9 +112,8 @@ class ChaosTest(files.FilesTest):
         for place, node in enumerate(nodes):
             share = WRITERS // len(nodes) + (place < WRITERS % len(nodes))
             self.logs[node] = os.path.join(self.lab.state, "log", "writers%d" % node)
-            self.writers.append(self.lab.popen(
-                node, harness.client("file_writer"), files.MOUNT, self.logs[node], str(first),
-                str(share), str(self.seed), str(self.writer_pause_us)))
+            self.writers.append(self.lab[node].popen(harness.client("file_writer"), files.MOUNT, self.logs[node],
+                                                     str(first), str(share), str(self.seed), str(self.writer_pause_us)))
             first += share
         wait_for("writers at work on every node", lambda: all(
             write_history.counts(self.attempts([n]))[write_history.ACKNOWLEDGED] > 5
@@ -125,8 +122,8 @@ class ChaosTest(files.FilesTest):
     @contextlib.contextmanager
     def writers_paused(self):
         def send(name):
-            for node in self.lab.nodes():
-                self.lab.run(node, "pkill", name, "-f", "^(sh|.*/file_writer) ")
+            for node in self.lab:
+                node.run("pkill", name, "-f", "^(sh|.*/file_writer) ")
         send("-STOP")
         yield
         send("-CONT")
@@ -139,7 +136,7 @@ class ChaosTest(files.FilesTest):
                 pass
         wait_for("the writers' end", lambda: all(w.poll() is not None for w in self.writers), 40)
         for writer in self.writers:
-            self.assertEqual(writer.returncode, 0, writer.stdout.read())
+            checks.assertEqual(writer.returncode, 0, writer.stdout.read())
 
     def attempts(self, nodes=None):
         found = []
@@ -157,8 +154,7 @@ class ChaosTest(files.FilesTest):
         """Pids on this host of `wanted`: pairs of a machine and the name of a program."""
         spaces = {}
         for node, name in wanted:
-            with open(os.path.join(self.lab.state, "node%d.pid" % node)) as file:
-                space = os.readlink("/proc/%s/ns/pid" % file.read().strip())
+            space = os.readlink("/proc/%s/ns/pid" % self.lab.holder("node%d" % node))
             spaces.setdefault(space, set()).add(name)
         found = []
         for pid in filter(str.isdigit, os.listdir("/proc")):
@@ -176,7 +172,7 @@ class ChaosTest(files.FilesTest):
         wanted = set(wanted) - self.dead
         pids = self.host_pids(wanted)
         self.tell("kill %s" % sorted(wanted))
-        self.assertEqual(len(pids), len(wanted), "a daemon died by itself: of %s" % sorted(wanted))
+        checks.assertEqual(len(pids), len(wanted), "a daemon died by itself: of %s" % sorted(wanted))
         for pid in pids:
             os.kill(pid, signal.SIGKILL)
         self.dead |= wanted
@@ -188,16 +184,16 @@ class ChaosTest(files.FilesTest):
         self.tell("start %s" % wanted)
         for node, name in wanted:
             if name == "cfsd":
-                self.start(node, mounted=False)
+                self.lab[node].cfsd.start()
             else:
-                self.lab.start(node)
+                self.lab[node].totemd.start()
             wait_for("%s of node %d" % (name, node), lambda w=(node, name): self.host_pids([w]), 60)
             self.dead.discard((node, name))
 
     def cut(self, group):
-        rest = [n for n in self.lab.nodes() if n not in group]
+        rest = [n for n in self.lab if n not in group]
         self.tell("cut %s from %s" % (group, rest))
-        self.lab.lab("partition", ",".join(map(str, group)), ",".join(map(str, rest)))
+        self.lab.partition(group, rest)
         minority = rest if sufficient(group, len(self.lab.nodes())) else group
         self.open_cuts.append((minority, clock()))
 
@@ -209,29 +205,27 @@ class ChaosTest(files.FilesTest):
         self.tell("heal")
         self.cuts += [write_history.Cut(nodes, start, clock()) for nodes, start in self.open_cuts]
         self.open_cuts = []
-        self.lab.lab("heal")
+        self.lab.heal()
 
     # ---- what must hold --------------------------------------------------------------------
 
     def must_live(self):
         """Nobody is dead who was not killed."""
-        alive = {(n, k) for n in self.lab.nodes() for k in KINDS} - self.dead
+        alive = {(n, k) for n in self.lab for k in KINDS} - self.dead
         for node, name in sorted(alive):
-            self.assertEqual(len(self.host_pids([(node, name)])), 1,
-                             "%s of node %d died by itself" % (name, node))
+            checks.assertEqual(len(self.host_pids([(node, name)])), 1, "%s of node %d died by itself" % (name, node))
 
     def all_well(self, seconds=40):
         """After everything was mended: every node is writable, in time."""
         start = time.monotonic()
         self.heal()
         self.revive(self.dead)
-        self.wait_writable(self.lab.nodes(), seconds)
+        self.lab.wait_writable(self.lab, seconds)
         self.must_live()
         self.tell("all well after %.1f s" % (time.monotonic() - start))
 
     def walk(self, node):
-        return json.loads(self.lab.run(node, "python3", "-c", WALKER, files.MOUNT + "/chaos",
-                                       timeout=300))
+        return json.loads(self.lab[node].run("python3", "-c", WALKER, files.MOUNT + "/chaos", timeout=300))
 
     def judge(self, name):
         """Everything is mended, the writers end; what they were told is true."""
@@ -244,7 +238,7 @@ class ChaosTest(files.FilesTest):
         attempts = self.attempts()
         trees = {}
         # What writers do not wait for may come a moment later.
-        wait_for("equal replicas", lambda: trees.update({n: self.walk(n) for n in self.lab.nodes()})
+        wait_for("equal replicas", lambda: trees.update({n: self.walk(n) for n in self.lab})
                  or all(trees[n] == trees[1] for n in trees), 10)
         violations = write_history.Judge(attempts, trees, self.cuts).violations()
         counts = write_history.counts(attempts)
@@ -252,6 +246,6 @@ class ChaosTest(files.FilesTest):
                        "%d violations" % (*(counts[o] for o in (
                            write_history.ACKNOWLEDGED, write_history.REFUSED,
                            write_history.UNCERTAIN)), len(trees[1]), len(violations)))
-        self.assertEqual(violations, [], "\n".join(violations[:20]))
+        checks.assertEqual(violations, [], "\n".join(violations[:20]))
         self.judge_shells(name)
         return counts

@@ -13,6 +13,8 @@ import statistics
 import unittest
 
 import harness
+from corosync_conf import UDPU
+from lab import ClusterTest
 
 LIMIT_S = 2.0
 
@@ -27,15 +29,15 @@ def quorate_with(text, members):
 
 
 @harness.runs_alone
-class ColdStart(harness.LabTest):
+class ColdStart(ClusterTest):
     def one_start(self, cluster, round_number):
         """Seconds until all know of one ring."""
-        names = {node: "watch%d-%d" % (node, round_number) for node in cluster.nodes()}
+        names = {node: "watch%d-%d" % (node, round_number) for node in cluster}
         for node, name in names.items():
             cluster.lab("start", str(node), name, harness.client("quorum_watch"))
         started = harness.now()
         with concurrent.futures.ThreadPoolExecutor() as hands:  # all at once, as after a power cut
-            list(hands.map(cluster.start, cluster.nodes()))
+            list(hands.map(cluster.start_ring, cluster.nodes()))
 
         def all_know():
             seen = [quorate_with(cluster.log_of(name), cluster.nodes()) for name in names.values()]
@@ -43,15 +45,14 @@ class ColdStart(harness.LabTest):
                 return None
             return max(when for _, when in seen)
         took = harness.wait_for("one ring", all_know, 15) - started
-        for node in cluster.nodes():
-            cluster.end(node, "quorum_watch")
-            cluster.kill(node)
-            cluster.run(node, "sh", "-c", "rm -f /var/lib/corosync/*")
+        for node in cluster:
+            node.kill("quorum_watch", wait=False)
+            node.totemd.kill()
+            node.run("sh", "-c", "rm -f /var/lib/corosync/*")
         return took
 
     def cell(self, count, transport, secauth, token, rounds):
-        cluster = self.cluster([harness.OURS] * count, transport=transport, secauth=secauth,
-                               token=token)
+        cluster = self.configured(count, UDPU, transport=transport, secauth=secauth, token=token)
         times = sorted(self.one_start(cluster, i) for i in range(rounds))
         cluster.close()
         harness.record("cold start", "%d nodes %s, token %s" %

@@ -6,6 +6,7 @@ import unittest
 
 import harness
 import machines
+from lab import ClusterTest
 
 # As bash calls the function, for the words that follow.
 COMPLETE = '. "$0"; COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)); "_$1" "$1"; echo "${COMPREPLY[@]}"'
@@ -27,10 +28,10 @@ nodelist {
 """
 
 
-class Completion(machines.MachinesTest):
+class Completion(ClusterTest):
     def test_what_is_offered(self):
-        lab = self.machines(1)
-        lab.write(1, machines.CONF, NODES)
+        lab = self.machines(1, networks=1)
+        lab[1].write(machines.CONF, NODES)
         for line, offered in {
             "pvecm delnode ": "due.lan uno", "pvecm delnode -yes u": "uno", "pvecm delnode uno ": "",
             "pvecm explain -without d": "due.lan", "pvecm conflict keep u": "uno",
@@ -42,7 +43,7 @@ class Completion(machines.MachinesTest):
         }.items():
             words = line.split(" ")
             script = os.path.join(harness.SOURCE, "packaging", "completion", words[0])
-            said = lab.succeed(1, "bash", "-c", COMPLETE, script, *words)
+            said = lab[1].succeed("bash", "-c", COMPLETE, script, *words)
             self.assertEqual(" ".join(sorted(said.split())), offered, line)
 
 

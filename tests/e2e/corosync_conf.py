@@ -20,18 +20,18 @@ def section(name: str, *parts: str) -> str:
     return "%s {\n%s}\n" % (name, textwrap.indent(lines, "  "))
 
 
-def device(host: str, algorithm: str = "ffsplit", votes: int | None = 1, tls: str = "off") -> str:
-    """The section of a quorum device, for Conf.quorum."""
-    net = section("net", "host: " + host, "algorithm: " + algorithm, "tls: " + tls)
-    return section("device", "model: net", "" if votes is None else "votes: %d" % votes, net)
+def device(machine: int, algorithm: str = "ffsplit", votes: int = 1) -> str:
+    """For Conf.quorum: a quorum device without TLS, whose qnetd runs on that machine."""
+    net = section("net", "host: 10.99.0.%d" % machine, "algorithm: " + algorithm, "tls: off")
+    return section("device", "model: net", "votes: %d" % votes, net).strip()
 
 
 @dataclass
 class Conf:
     """The defaults are the usual user's: encrypted knet, two links, and the timers of a file that sets none."""
 
-    transport: str = "knet"
-    secauth: bool = True
+    transport: str | None = "knet"
+    secauth: bool | str = True  # False leaves the option out, and a text is its value
     networks: int = 2
     token: int | None = None  # ms
     totem: str = ""  # more lines for that section, like the next two
@@ -45,6 +45,7 @@ class Conf:
     realtime: bool = False
     order: Sequence[str] = tuple(PLAIN)
     comment: str = ""
+    between: str = ""  # two sections
 
     def address(self, node: int, network: int = 0) -> str:
         if self.ipv6:
@@ -67,9 +68,9 @@ class Conf:
 
     def text(self, nodes: Iterable[int], networks: Sequence[int] | None = None) -> str:
         totem = self.options(self.totem, version=2, cluster_name=self.cluster_name, config_version=self.config_version,
-                             transport=self.transport, token=self.token, secauth="on" if self.secauth else None,
-                             ip_version="ipv6" if self.ipv6 else None)
-        return self.comment + "".join(self.ordered(
+                             transport=self.transport, token=self.token, secauth="on" if self.secauth is True
+                             else self.secauth or None, ip_version="ipv6" if self.ipv6 else None)
+        return self.comment + self.between.join(self.ordered(
             totem=section("totem", *totem),
             nodelist=section("nodelist", *(self.node(node, networks) for node in nodes)),
             quorum=section("quorum", *self.options(self.quorum, provider="corosync_votequorum")),
@@ -80,3 +81,7 @@ class Conf:
 KNET = Conf()
 # One link without encryption, and a short token.
 UDPU = Conf("udpu", secauth=False, networks=1, token=1000)
+# As Proxmox VE writes it.
+PROXMOX = Conf(order=AS_PROXMOX, config_version=1, votes=1, between="\n", log_to="debug: off\nto_syslog: yes",
+               totem=section("interface", "linknumber: 0") + section("interface", "linknumber: 1")
+               + "ip_version: ipv4-6\nlink_mode: passive")

@@ -6,117 +6,122 @@ import unittest
 
 import harness
 from changes import version_of
-from convergence_lab import OTHER_TOKEN, WITHOUT, Convergence, with_version
+from convergence_lab import (OTHER_TOKEN, WITHOUT, converge, converged_cluster, cut_node_3, edit_host, edit_shared,
+                             explained, file_of, override_on, restart_daemons, restart_ring, wait_file, with_version)
+from corosync_conf import KEY_TEXT
 from harness import long_only
+from lab import ClusterTest
 from machines import CONF, KEY
 
 THREE_VOTES = "/nodeid: %d$/,/}/s/quorum_votes: 1/quorum_votes: 3/"
 
 
-class ForcedFile(Convergence):
+class ForcedFile(ClusterTest):
+    transport = "udpu"
+
     def survive_on_3(self):
         for node in (1, 2):
-            self.lab.stop_daemons(node)
-        self.lab.lab("heal")
+            self.lab[node].stop()
+        self.lab.heal()
         self.lab.wait_members([3], 20, quorate=False)
-        self.override(3)
-        return self.edit(3, THREE_VOTES % 3)
+        override_on(self.lab[3])
+        return edit_shared(self.lab[3], THREE_VOTES % 3)
 
     def test_nodes_that_were_off_join_the_survivor(self):
-        lab = self.start(3)
+        lab = converged_cluster(self, 3, transport=self.transport)
         text = self.survive_on_3()
         for node in (1, 2):
-            lab.start_daemons(node)
-            self.wait_file(node, text)
-        self.converge([1, 2, 3], text)
+            lab[node].start()
+            wait_file(lab[node], text)
+        converge(lab, [1, 2, 3], text)
 
     @long_only
     def test_nodes_that_were_off_join_the_survivor_and_its_new_node(self):
-        lab = self.start(3, spare=1)
+        lab = converged_cluster(self, 3, spare=1, transport=self.transport)
         for node in (1, 2):
-            lab.stop_daemons(node)
+            lab[node].stop()
         lab.wait_members([3], 20, quorate=False)
-        self.override(3)
-        lab.pvecm(4, "add", "node3")
-        text = self.file(3)
+        override_on(lab[3])
+        lab[4].pvecm("add", "node3")
+        text = file_of(lab[3])
         for node in (1, 2):
-            lab.start_daemons(node)
-            self.wait_file(node, text)
-        self.converge([1, 2, 3, 4], text)
+            lab[node].start()
+            wait_file(lab[node], text)
+        converge(lab, [1, 2, 3, 4], text)
 
     @long_only
     def test_a_former_majority_needs_no_command(self):
-        lab = self.start(3)
-        self.cut_node_3([1, 2])
+        lab = converged_cluster(self, 3, transport=self.transport)
+        cut_node_3(lab, [1, 2])
         text = self.survive_on_3()
         for node in (1, 2):
-            lab.start_daemons(node)
+            lab[node].start()
         # Node 3 gives way. Only it has written, so its tree then brings the edit back.
-        self.wait_file(3, text, CONF + ".rival-2")
-        self.converge([1, 2, 3], text)
+        wait_file(lab[3], text, CONF + ".rival-2")
+        converge(lab, [1, 2, 3], text)
 
     @long_only
     def test_without_secauth_a_former_majority_waits_for_the_command(self):
-        lab = self.start(3, secauth="off")
-        self.cut_node_3([1, 2])
+        lab = converged_cluster(self, 3, secauth="off", transport=self.transport)
+        cut_node_3(lab, [1, 2])
         text = self.survive_on_3()
         for node in (1, 2):
-            lab.start_daemons(node)
-            lab.wait_log(node, "This node forms no second cluster", 30)
-        self.assertIn("instead", self.explained(1, "scp root@node3:"))
-        self.assertEqual([lab.members(node)[0] for node in (1, 2, 3)], [False, False, True])
-        lab.write(1, CONF, text)
-        self.restart_ring(1)
-        self.converge([1, 2, 3], text)
+            lab[node].start()
+            lab[node].totemd.wait_log("This node forms no second cluster", 30)
+        self.assertIn("instead", explained(lab[1], "scp root@node3:"))
+        self.assertEqual([lab[node].members()[0] for node in (1, 2, 3)], [False, False, True])
+        lab[1].write(CONF, text)
+        restart_ring(lab[1])
+        converge(lab, [1, 2, 3], text)
 
     @long_only
     def test_a_working_majority_undoes_the_removal_of_a_member(self):
-        lab = self.start(3)
-        text = self.file(1)
-        self.cut_node_3([1, 2])
-        lab.write(1, "/etc/pve/work", "kept")
-        self.override(3)
-        edited = self.edit(3, THREE_VOTES % 3 + ";" + WITHOUT % "2")
-        lab.lab("heal")
-        self.wait_file(3, edited, CONF + ".rival-2")
-        self.wait_file(3, "kept", "/etc/pve/work")
-        self.converge([1, 2, 3], with_version(text, 3))
+        lab = converged_cluster(self, 3, transport=self.transport)
+        text = file_of(lab[1])
+        cut_node_3(lab, [1, 2])
+        lab[1].write("/etc/pve/work", "kept")
+        override_on(lab[3])
+        edited = edit_shared(lab[3], THREE_VOTES % 3 + ";" + WITHOUT % "2")
+        lab.heal()
+        wait_file(lab[3], edited, CONF + ".rival-2")
+        wait_file(lab[3], "kept", "/etc/pve/work")
+        converge(lab, [1, 2, 3], with_version(text, 3))
 
     @long_only
     def test_without_secauth_two_quorate_sides_are_critical(self):
-        lab = self.start(3, secauth="off")
-        self.cut_node_3([1, 2])
-        self.override(3)
-        self.edit(3, THREE_VOTES % 3 + ";" + WITHOUT % "2")
-        lab.lab("heal")
+        lab = converged_cluster(self, 3, secauth="off", transport=self.transport)
+        cut_node_3(lab, [1, 2])
+        override_on(lab[3])
+        edit_shared(lab[3], THREE_VOTES % 3 + ";" + WITHOUT % "2")
+        lab.heal()
         for node in (1, 3):
-            self.explained(node, "two clusters that both have quorum")
-            self.assertEqual(lab.attempt(node, "pvecm", "health")[0], 2)
+            explained(lab[node], "two clusters that both have quorum")
+            self.assertEqual(lab[node].attempt("pvecm", "health")[0], 2)
 
     def majority_goes_on(self):
-        lab, text = self.lab, self.file(1)
+        lab, text = self.lab, file_of(self.lab[1])
         lab.wait_members([3], 20)
-        lab.lab("heal")
+        lab.heal()
         if self.transport != "knet":  # which passes nothing to a node that is not listed
-            lab.wait_log(1, "corosync.conf differs", 30)
-        self.reboot(2)
-        self.converge([1, 2], text)
+            lab[1].totemd.wait_log("corosync.conf differs", 30)
+        restart_daemons(self.lab[2])
+        converge(self.lab, [1, 2], text)
         for node in (1, 2):
-            self.assertNotIn("pvecm leave", lab.log(node) + lab.attempt(node, "pvecm", "explain")[1])
+            self.assertNotIn("pvecm leave", lab[node].totemd.log() + lab[node].attempt("pvecm", "explain")[1])
 
     def test_a_cut_off_node_removes_the_majority(self):
-        self.start(3)
-        self.cut_node_3([1, 2])
-        self.override(3)
-        self.edit(3, WITHOUT % "12")
+        lab = converged_cluster(self, 3, transport=self.transport)
+        cut_node_3(lab, [1, 2])
+        override_on(lab[3])
+        edit_shared(lab[3], WITHOUT % "12")
         self.majority_goes_on()
 
     @long_only
     def test_a_node_lists_only_itself(self):
-        self.start(3)
-        self.cut_node_3([1, 2])
-        self.edit_host(3, WITHOUT % "12")
-        self.reboot(3)
+        lab = converged_cluster(self, 3, transport=self.transport)
+        cut_node_3(lab, [1, 2])
+        edit_host(lab[3], WITHOUT % "12")
+        restart_daemons(lab[3])
         self.majority_goes_on()
 
 
@@ -126,17 +131,17 @@ class ForcedFileOnKnet(ForcedFile):
 
 
 @long_only
-class EditByHand(Convergence):
+class EditByHand(ClusterTest):
     def cold_start_with(self, script):
-        lab = self.start(3)
+        lab = converged_cluster(self, 3)
         for node in (1, 2, 3):
-            lab.stop_daemons(node)
-        draft = self.edit_host(3, script)
+            lab[node].stop()
+        draft = edit_host(lab[3], script)
         for node in (3, 2, 1):
-            lab.start_daemons(node)
+            lab[node].start()
         lab.wait_writable([1])
-        self.explained(3, "corosync.conf on")
-        self.assertEqual([version_of(self.file(1)), version_of(self.file(2)), self.file(3)], [1, 1, draft])
+        explained(lab[3], "corosync.conf on")
+        self.assertEqual([version_of(file_of(lab[1])), version_of(file_of(lab[2])), file_of(lab[3])], [1, 1, draft])
 
     def test_a_draft_stays_on_its_host(self):
         self.cold_start_with(OTHER_TOKEN)
@@ -144,99 +149,99 @@ class EditByHand(Convergence):
 
     def test_the_expected_votes_of_a_draft_give_no_other_node_quorum(self):
         self.cold_start_with(r"s/provider.*/&\n  expected_votes: 1/")
-        self.lab.lab("partition", "1", "2", "3")
+        self.lab.partition([1], [2], [3])
         for node in (1, 2):
             self.lab.wait_members([node], 20, quorate=False)
 
     def test_an_edit_with_the_same_version_reaches_a_node_that_was_off(self):
-        lab = self.start(3)
-        lab.stop_daemons(3)
-        text = self.file(1).replace("token: 1000", "token: 1500")
-        self.edit(1, OTHER_TOKEN, 1)
-        self.wait_file(2, text)
-        lab.start_daemons(3)
-        self.converge([1, 2, 3], text)
+        lab = converged_cluster(self, 3)
+        lab[3].stop()
+        text = file_of(lab[1]).replace("token: 1000", "token: 1500")
+        edit_shared(lab[1], OTHER_TOKEN, 1)
+        wait_file(lab[2], text)
+        lab[3].start()
+        converge(lab, [1, 2, 3], text)
 
     def test_a_mistyped_address_removes_no_node(self):
         self.cold_start_with("s/10.99.0.2/10.99.0.22/")
-        self.assertNotIn("was removed", self.lab.log(2))
-        self.assertNotIn("pvecm leave", self.explained(2, "scp root@"))
+        self.assertNotIn("was removed", self.lab[2].totemd.log())
+        self.assertNotIn("pvecm leave", explained(self.lab[2], "scp root@"))
 
     def test_without_cfsd_a_rolling_restart_removes_a_dead_node(self):
-        lab = self.start(3)
-        lab.stop_daemons(3)
+        lab = converged_cluster(self, 3)
+        lab[3].stop()
         for node in (1, 2):
-            lab.stop_daemons(node, ["cfsd"])
-            lab.run(node, "rm", "/var/lib/pve-cluster/cfs.db")
-            self.edit_host(node, WITHOUT % "3")
+            lab[node].stop("cfsd")
+            lab[node].run("rm", "/var/lib/pve-cluster/cfs.db")
+            edit_host(lab[node], WITHOUT % "3")
         for node in (1, 2):
-            self.restart_ring(node)
+            restart_ring(lab[node])
             lab.wait_members([1, 2], 20)
 
     def test_a_replaced_older_file_is_reported(self):
-        lab = self.start(3)
-        older = with_version(self.file(1), 2)
-        text = self.edit(1, OTHER_TOKEN, 5)
-        self.converge([1, 2, 3], text)
-        lab.stop_daemons(3)
-        lab.write(3, CONF, older)
-        lab.start_daemons(3)
-        self.converge([1, 2, 3], text)
-        self.assertEqual(self.file(3, CONF + ".rival-2"), older)
-        self.explained(3, "put on node3 by hand.* rm %s.rival-2" % CONF)
-        lab.run(3, "rm", CONF + ".rival-2")
-        self.explained(3, "^(?!.*by hand)")
+        lab = converged_cluster(self, 3)
+        older = with_version(file_of(lab[1]), 2)
+        text = edit_shared(lab[1], OTHER_TOKEN, 5)
+        converge(lab, [1, 2, 3], text)
+        lab[3].stop()
+        lab[3].write(CONF, older)
+        lab[3].start()
+        converge(lab, [1, 2, 3], text)
+        self.assertEqual(file_of(lab[3], CONF + ".rival-2"), older)
+        explained(lab[3], "put on node3 by hand.* rm %s.rival-2" % CONF)
+        lab[3].run("rm", CONF + ".rival-2")
+        explained(lab[3], "^(?!.*by hand)")
 
     def test_a_corrected_token_timeout_delays_no_failover(self):
-        lab = self.start(3)
-        self.converge([1, 2, 3], self.edit(1, "s/token: 1000/token: 300000/"))
-        self.converge([1, 2, 3], self.edit(1, "s/token: 300000/token: 1000/", 3))
-        lab.stop_daemons(3, signal="KILL")
+        lab = converged_cluster(self, 3)
+        converge(lab, [1, 2, 3], edit_shared(lab[1], "s/token: 1000/token: 300000/"))
+        converge(lab, [1, 2, 3], edit_shared(lab[1], "s/token: 300000/token: 1000/", 3))
+        lab[3].kill()
         lab.wait_members([1, 2], 40)
         lab.wait_writable([1, 2], 40)
 
 
 @long_only
-class Upgrade(Convergence):
+class Upgrade(ClusterTest):
     def test_the_state_directories_of_78ee305(self):
-        self.lab = lab = self.machines(3)
+        lab = self.machines(3, networks=1)
         for node in (1, 2, 3):
-            lab.run(node, "tar", "-C", "/", "-xzf",
-                    "%s/tests/data/state_78ee305/node%d.tar.gz" % (harness.SOURCE, node))
-            lab.write(node, KEY, "quorate test key " * 16, "400")
-        text = self.file(1)
+            lab[node].run("tar", "-C", "/", "-xzf",
+                          "%s/tests/data/state_78ee305/node%d.tar.gz" % (harness.SOURCE, node))
+            lab[node].write(KEY, KEY_TEXT, "400")
+        text = file_of(lab[1])
         for node in (1, 3):
-            lab.start_daemons(node)
-        self.wait_file(3, text)  # without quorum, only the stored record says that it is confirmed
-        lab.start_daemons(2)
-        self.converge([1, 2, 3], text)
+            lab[node].start()
+        wait_file(lab[3], text)  # without quorum, only the stored record says that it is confirmed
+        lab[2].start()
+        converge(lab, [1, 2, 3], text)
         for node in (1, 2, 3):
-            self.assertEqual(self.file(node, "/etc/pve/kept"), "kept\n")
-            self.assertNotRegex(lab.log(node), "cannot be read|unreadable")
+            self.assertEqual(file_of(lab[node], "/etc/pve/kept"), "kept\n")
+            self.assertNotRegex(lab[node].totemd.log(), "cannot be read|unreadable")
 
     def test_files_travel_during_a_rolling_upgrade(self):
-        lab = self.start(3)
+        lab = converged_cluster(self, 3)
         old = os.path.join(harness.released(), "totemd")
         for node in (1, 2, 3):
-            lab.stop_daemons(node, ["totemd"])
-            lab.shell(node, "rm /var/lib/corosync/totemd_*; setsid --fork %s -f </dev/null >/dev/null 2>&1" % old)
-        self.converge([1, 2, 3], self.file(1))
+            lab[node].stop("totemd")
+            lab[node].shell("rm /var/lib/corosync/totemd_*; setsid --fork %s -f </dev/null >/dev/null 2>&1" % old)
+        converge(lab, [1, 2, 3], file_of(lab[1]))
         for node in (3, 2, 1):
             # The node misses a change while it is upgraded, and so does a member without cfsd afterwards.
             other, third = node % 3 + 1, (node + 1) % 3 + 1
-            lab.stop_daemons(node)
+            lab[node].stop()
             lab.wait_members(sorted([other, third]), 20)
             lab.wait_writable([other])
-            text = self.edit(other, OTHER_TOKEN, 10 - 2 * node)
-            lab.start_daemons(node)
-            self.converge([1, 2, 3], text)
-            lab.stop_daemons(other, ["cfsd"])
+            text = edit_shared(lab[other], OTHER_TOKEN, 10 - 2 * node)
+            lab[node].start()
+            converge(lab, [1, 2, 3], text)
+            lab[other].stop("cfsd")
             lab.wait_writable([node])
-            text = self.edit(node, OTHER_TOKEN, 11 - 2 * node)
-            self.wait_file(other, text)
-            lab.start_daemons(other, ["cfsd"])
-            self.converge([1, 2, 3], text)
-            self.assertNotIn("cannot be read", lab.log(node))
+            text = edit_shared(lab[node], OTHER_TOKEN, 11 - 2 * node)
+            wait_file(lab[other], text)
+            lab[other].cfsd.start()
+            converge(lab, [1, 2, 3], text)
+            self.assertNotIn("cannot be read", lab[node].totemd.log())
 
 
 if __name__ == "__main__":

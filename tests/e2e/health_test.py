@@ -10,19 +10,19 @@ import re
 import unittest
 
 import harness
-import health_lab
-from health_lab import is_kind, ongoing
+from health_lab import expect_finding, explain, health_cluster, is_kind, ongoing, run_remedy, until, wait_healthy
 from health_rows.table import MISTAKE, ROWS
+from lab import ClusterTest
 from machines import CONF
 
 
-class Table(health_lab.HealthTest):
+class Table(ClusterTest):
     def check(self, row):
-        self.start(**row.cluster)
+        lab = health_cluster(self, **row.cluster)
         if "cfsd" in row.cluster.get("daemons", ["cfsd"]):
-            self.wait_healthy()
-        lift = row.plant(self)
-        findings = {node: self.expect(node, kind.rstrip("!")) for node, kind in row.seen.items()}
+            wait_healthy(lab)
+        lift = row.plant(lab)
+        findings = {node: expect_finding(lab[node], kind.rstrip("!")) for node, kind in row.seen.items()}
         for node, kind in row.seen.items():
             if not findings[node]["past"] and not kind.startswith("writes_fail"):
                 self.assertEqual(findings[node]["severity"] == "critical", kind.endswith("!"), findings[node])
@@ -32,17 +32,17 @@ class Table(health_lab.HealthTest):
         if lift:
             lift()
         if row.remedy:
-            self.run_remedy(node, findings[node])
+            run_remedy(lab[node], findings[node])
         for node, kind in row.seen.items():
-            if self.lab.attempt(node, "test", "-e", CONF)[0] == 0:
-                self.until("the end of " + kind, node, lambda: not any(
-                    is_kind(finding, kind.rstrip("!")) for finding in ongoing(self.explain(node))), 90)
-        for node in self.nodes:
-            self.assertNotIn(MISTAKE, self.lab.attempt(node, "cat", CONF)[1], "the remedy has kept or spread it")
+            if lab[node].attempt("test", "-e", CONF)[0] == 0:
+                until(lab[node], "the end of " + kind, lambda: not any(
+                    is_kind(finding, kind.rstrip("!")) for finding in ongoing(explain(lab[node]))), 90)
+        for node in lab.listed:
+            self.assertNotIn(MISTAKE, node.attempt("cat", CONF)[1], "the remedy has kept or spread it")
         if row.healthy == []:
-            self.lab.wait_writable([next(iter(row.seen))])
+            lab.wait_writable([next(iter(row.seen))])
         else:
-            self.wait_healthy(row.healthy)
+            wait_healthy(lab, row.healthy)
 
     def test_every_cause_is_planted(self):
         """By a row, or by another test that names it: some need stand-ins for Proxmox's programs, or a large disk."""

@@ -9,6 +9,8 @@ import unittest
 
 import harness
 import system_calls
+from corosync_conf import UDPU
+from lab import ClusterTest
 
 SECONDS = 3
 RECEIVES = {"udpu": 1, "udp": 2} if harness.FULL else {"udpu": 1}
@@ -17,22 +19,19 @@ ROOM = 0.15
 
 
 @harness.runs_alone
-class Hops(harness.LabTest):
+class Hops(ClusterTest):
     def calls(self, cluster, sender):
         """Calls per hop of node 1's protocol thread while a client of node `sender` sends."""
-        loads = [cluster.popen(node, harness.client("cpg_bench"), "rate", "--members", "3",
-                               "--seconds", str(SECONDS + 4), "--size", "1000",
-                               *([] if node == sender else ["--silent"]))
-                 for node in cluster.nodes()]
-        harness.wait_for("load", lambda: cluster.tool(1, "corosync-cpgtool").count("10.99.0.") == 3, 10)
+        loads = [node.popen(harness.client("cpg_bench"), "rate", "--members", "3", "--seconds", str(SECONDS + 4),
+                            "--size", "1000", *([] if node == sender else ["--silent"])) for node in cluster]
+        harness.wait_for("load", lambda: cluster[1].tool("corosync-cpgtool").count("10.99.0.") == 3, 10)
         hops, threads = system_calls.per_hop(cluster, 1, SECONDS, all_threads=False)
         harness.finish(loads, SECONDS + 60)
         self.assertGreater(hops, 100)
         calls = threads["totemd"]
-        harness.record("hops", "%s, node %d sends" % (cluster.transport, sender), "%d hops: %s" % (
+        harness.record("hops", "%s, node %d sends" % (cluster.settings.transport, sender), "%d hops: %s" % (
             hops, ", ".join("%s %.2f" % (name, calls[name])
-                            for name in sorted(calls, key=calls.get, reverse=True)
-                            if calls[name] >= 0.01)))
+                            for name in sorted(calls, key=calls.get, reverse=True) if calls[name] >= 0.01)))
         self.assertLess(calls["sendmmsg"], 1 + ROOM)
         self.assertLess(sum(calls[name] for name in calls if "timer" in name), 2 * ROOM)
         for name in ("sendmsg", "recvmsg"):  # of a client that connects meanwhile there may be one
@@ -42,9 +41,7 @@ class Hops(harness.LabTest):
     def test_calls_of_a_hop(self):
         for transport, receives in RECEIVES.items():
             with self.subTest(transport=transport):
-                cluster = self.cluster([harness.OURS] * 3, transport=transport)
-                cluster.start()
-                cluster.wait_members(cluster.nodes(), 15)
+                cluster = self.ring(3, UDPU, transport=transport)
                 # Only the token comes. When it has waited for the client, in ppoll, what came meanwhile is
                 # read before it is passed on.
                 calls = self.calls(cluster, 1)

@@ -14,6 +14,8 @@ import statistics
 import unittest
 
 import harness
+from corosync_conf import UDPU
+from lab import ClusterTest
 
 SECONDS = 20 if harness.FULL else 6
 SERVICES = ("cmap", "cfg", "cpg", "quorum", "votequorum")
@@ -38,29 +40,22 @@ def grows(resident):
     return max(resident[-third:]) - max(resident[-2 * third:-third]) >= GROWTH_KB
 
 
-class Hostile(harness.LabTest):
-    def ring(self, **options):
-        cluster = self.cluster([harness.OURS] * 3, **options)
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 15)
-        return cluster
-
+class Hostile(ClusterTest):
     def stands(self, name, cluster, attackers):
         """Loads the ring while `attackers` run; what they say at their end."""
-        before, pids = cluster.members(1), [cluster.pid(n) for n in cluster.nodes()]
+        before, pids = cluster[1].members(), [n.totemd.pid() for n in cluster]
         count = RATE * SECONDS
-        loads = [cluster.load(n, 3, count, 3 * count, sizes=(64, 4096), deadline=SECONDS + 60,
-                              rate=RATE) for n in cluster.nodes()]
+        loads = [n.load(3, count, 3 * count, sizes=(64, 4096), deadline=SECONDS + 60, rate=RATE) for n in cluster]
         said = harness.finish([start() for start in attackers], SECONDS + 60)
         self.assertEqual(len(harness.orders(harness.finish(loads, SECONDS + 90))), 1)
-        self.assertEqual(cluster.members(1), before)
-        self.assertEqual([cluster.pid(n) for n in cluster.nodes()], pids)
+        self.assertEqual(cluster[1].members(), before)
+        self.assertEqual([n.totemd.pid() for n in cluster], pids)
         harness.record("hostile", name, ", ".join(text.strip() for text in said))
 
     def held(self, cluster):
         """What node 2's daemon has open, and the memory that it shares with clients."""
-        proc = "/proc/%d" % cluster.pid(2)
-        return sorted(cluster.run(2, "sh", "-c", """
+        proc = "/proc/%d" % cluster[2].totemd.pid()
+        return sorted(cluster[2].run("sh", "-c", """
             readlink %s/fd/* | tr -d 0-9
             find /dev/shm -mindepth 1
             grep /dev/shm %s/maps""" % (proc, proc), check=False).splitlines())
@@ -77,14 +72,12 @@ class Hostile(harness.LabTest):
         """Hostile clients of each kind at every door of node 2, beside honest ones and a load on all nodes.
 
         How many requests and killed clients there were."""
-        honest = [cluster.popen(n, harness.client("honest_client"), "--members", "3", "--seconds",
-                                str(VISIT_SECONDS)) for n in cluster.nodes()]
+        honest = [n.popen(harness.client("honest_client"), "--members", "3", "--seconds", str(VISIT_SECONDS))
+                  for n in cluster]
         count = RATE * VISIT_SECONDS
-        loads = [cluster.load(n, 3, count, 3 * count, sizes=(64, 4096), deadline=VISIT_SECONDS + 60,
-                              rate=RATE) for n in cluster.nodes()]
-        hostile = [cluster.popen(2, "nice", harness.client("hostile_client"), kind, service,
-                                 str(seed), str(VISIT_SECONDS))
-                   for kind in KINDS for service in SERVICES]
+        loads = [n.load(3, count, 3 * count, sizes=(64, 4096), deadline=VISIT_SECONDS + 60, rate=RATE) for n in cluster]
+        hostile = [cluster[2].popen("nice", harness.client("hostile_client"), kind, service,
+                                    str(seed), str(VISIT_SECONDS)) for kind in KINDS for service in SERVICES]
         said = harness.finish(honest + hostile, VISIT_SECONDS + 60)
         self.assertEqual(len(harness.orders(harness.finish(loads, VISIT_SECONDS + 90))), 1)
         return sum(int(text.split()[-1]) for text in said[len(honest):])
@@ -93,28 +86,28 @@ class Hostile(harness.LabTest):
     def test_requests(self):
         """Nobody else notices, and afterwards the daemon holds what it held before."""
         print("QUORATE_SEED=%d" % SEED, flush=True)
-        cluster = self.ring(token=5000)  # so many busy clients may keep a daemon from its processor
-        before = cluster.members(1), [cluster.pid(n) for n in cluster.nodes()]
+        cluster = self.ring(3, UDPU, token=5000)  # so many busy clients may keep a daemon from its processor
+        before = cluster[1].members(), [n.totemd.pid() for n in cluster]
         held, resident, sent = self.held(cluster), [], 0
         while len(resident) < VISITS or (grows(resident) and len(resident) < 2 * VISITS):
             sent += self.visit(cluster, SEED + len(resident))
             self.assertEqual(self.left(cluster, held), [], "clients left this behind")
-            resident.append(cluster.memory_kb(2)[0])
-        self.assertEqual((cluster.members(1), [cluster.pid(n) for n in cluster.nodes()]), before)
+            resident.append(cluster[2].totemd.memory_kb()[0])
+        self.assertEqual((cluster[1].members(), [n.totemd.pid() for n in cluster]), before)
         harness.record("hostile", "requests", "%d, resident %s KB" % (sent, resident))
         self.assertFalse(grows(resident), resident)
-        for node in cluster.nodes():
-            cluster.stop(node)
+        for node in cluster:
+            node.totemd.stop()
 
     def throw(self, cluster, machine, kind, seconds=SECONDS, at=()):
         cluster.hostile = True
-        return lambda: cluster.popen(machine, harness.client("hostile_sender"), "1", str(seconds),
-                                     kind, *[cluster.address(n) for n in at or cluster.nodes()])
+        return lambda: cluster[machine].popen(harness.client("hostile_sender"), "1", str(seconds),
+                                              kind, *[cluster[n].address() for n in at or cluster.nodes()])
 
     def named(self, cluster, sender):
         """The others' logs name the sender of what was dropped, and nobody else; once a minute."""
         for node in set(cluster.nodes()) - {sender}:
-            found = re.findall(r"Malformed frame of (.+) dropped", cluster.log(node))
+            found = re.findall(r"Malformed frame of (.+) dropped", cluster[node].totemd.log())
             self.assertEqual(set(found), {"node %d" % sender})
             self.assertLessEqual(len(found), 2 + SECONDS // 60)
 
@@ -122,7 +115,7 @@ class Hostile(harness.LabTest):
     @harness.busy
     def test_malformed_frames_from_a_member(self):
         for transport in TRANSPORTS:
-            cluster = self.ring(transport=transport)
+            cluster = self.ring(3, UDPU, transport=transport)
             self.stands("malformed, member, " + transport, cluster,
                         [self.throw(cluster, 2, "malformed")])
             self.named(cluster, 2)
@@ -133,11 +126,10 @@ class Hostile(harness.LabTest):
         """Good to the last count: a member's address and id, and more entries than are there."""
         frames = os.path.join(harness.SOURCE, "tests", "data", "frames")
         for transport in TRANSPORTS:
-            cluster = self.ring(transport=transport)
+            cluster = self.ring(3, UDPU, transport=transport)
             self.stands("lying, member, " + transport, cluster,
                         [self.throw(cluster, 2, "lying:2:" + frames)])
-            text = cluster.tool(1, "corosync-cmapctl", "-m", "stats", "-g",
-                                "stats.srp.rx_msg_dropped")
+            text = cluster[1].tool("corosync-cmapctl", "-m", "stats", "-g", "stats.srp.rx_msg_dropped")
             self.assertGreater(int(text.split("=")[-1]), 100, "they came through to the protocol")
             self.named(cluster, 2)
             cluster.close()
@@ -145,9 +137,9 @@ class Hostile(harness.LabTest):
     def die_and_return(self, cluster):
         """Seconds from the death of node 3 until it is back: two rings are formed."""
         started = harness.now()
-        cluster.kill(3)
+        cluster[3].totemd.kill()
         cluster.wait_members((1, 2), 60)
-        cluster.start(3)
+        cluster[3].totemd.start()
         cluster.wait_members((1, 2, 3), 60)
         return harness.now() - started
 
@@ -155,13 +147,13 @@ class Hostile(harness.LabTest):
     @harness.runs_alone
     def test_rings_form_under_a_flood(self):
         """As many frames of rubbish as a member can send make it at most twice as slow."""
-        cluster = self.ring(realtime=True)
+        cluster = self.ring(3, UDPU, realtime=True)
         quiet, flooded = [], []
         for _ in range(3):  # in turns: the machine itself is not equally busy all the time
             quiet.append(self.die_and_return(cluster))
             flood = self.throw(cluster, 2, "flood", 600)()
             flooded.append(self.die_and_return(cluster))
-            cluster.end(2, "hostile_sender")
+            cluster[2].kill("hostile_sender", wait=False)
             flood.communicate(timeout=10)
         harness.record("hostile", "flood", "death and return %.2f s, flooded %.2f s" %
                        (sum(quiet) / 3, sum(flooded) / 3))
@@ -170,10 +162,10 @@ class Hostile(harness.LabTest):
     def pace(self, cluster):
         """Turns of the token in a second, and the median round trip of messages in us."""
         def turns():
-            text = cluster.tool(1, "corosync-cmapctl", "-m", "stats", "-g", "stats.srp.orf_token_rx")
+            text = cluster[1].tool("corosync-cmapctl", "-m", "stats", "-g", "stats.srp.orf_token_rx")
             return int(text.split("=")[-1]), harness.now()
-        (first, start), said = turns(), harness.finish([cluster.popen(
-            1, harness.client("cpg_bench"), "trip", "--members", "1", "--seconds", "1")], 20)
+        (first, start), said = turns(), harness.finish(
+            [cluster[1].popen(harness.client("cpg_bench"), "trip", "--members", "1", "--seconds", "1")], 20)
         last, end = turns()
         return (last - first) / (end - start), float(said[0].split()[1])
 
@@ -185,19 +177,19 @@ class Hostile(harness.LabTest):
         of the same flood at a machine without a daemon: sending it takes as much of this machine.
         Only the long stage compares the times, since another program on the machine changes them as much."""
         for transport in TRANSPORTS:
-            cluster = self.ring(transport=transport, secauth=True, realtime=True, strangers=1)
+            cluster = self.ring(3, UDPU, transport=transport, secauth=True, realtime=True, strangers=1)
             seen = {"quiet": [], "aside": [], "flooded": []}
             for _ in range(PAIRS):
                 for name, at in (("quiet", None), ("aside", (4,)), ("flooded", (1, 3))):
                     flood = self.throw(cluster, 2, "any-flood", 600, at)() if at else None
                     seen[name].append(self.pace(cluster))
                     if flood:
-                        cluster.end(2, "hostile_sender")
+                        cluster[2].kill("hostile_sender", wait=False)
                         flood.communicate(timeout=10)
             turns, trip = ({name: statistics.median(column) for name, column in zip(seen, columns)}
                            for columns in zip(*(zip(*pairs) for pairs in seen.values())))
-            cluster.dump_state(1)
-            refused = int(re.findall(r"seal refused (\d+)", cluster.log(1))[-1]) / PAIRS
+            cluster[1].dump_state()
+            refused = int(re.findall(r"seal refused (\d+)", cluster[1].totemd.log())[-1]) / PAIRS
             harness.record("hostile", "flood, %s sealed" % transport, ", ".join(
                 "%s %.0f turns/s %.0f us" % (name, turns[name], trip[name]) for name in seen) +
                 ", %.0f refused each time" % refused)
@@ -214,7 +206,7 @@ class Hostile(harness.LabTest):
     def test_any_frames_from_a_stranger(self):
         """It hears all that is multicast, and changes it as it likes."""
         for transport in TRANSPORTS:
-            cluster = self.ring(transport=transport, strangers=1)
+            cluster = self.ring(3, UDPU, transport=transport, strangers=1)
             self.stands("any, stranger, " + transport, cluster, [self.throw(cluster, 4, "any")])
             cluster.close()
 
@@ -222,7 +214,7 @@ class Hostile(harness.LabTest):
     @harness.busy
     def test_any_frames_on_a_sealed_ring(self):
         for transport in TRANSPORTS:
-            cluster = self.ring(transport=transport, secauth=True)
+            cluster = self.ring(3, UDPU, transport=transport, secauth=True)
             self.stands("any, member, %s sealed" % transport, cluster,
                         [self.throw(cluster, 2, "any")])
             cluster.close()

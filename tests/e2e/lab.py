@@ -1,5 +1,6 @@
 """The lab of every test of real daemons: ClusterTest makes a Cluster, which consists of Nodes."""
 
+import contextlib
 import dataclasses
 import glob
 import os
@@ -16,9 +17,9 @@ import device_lab
 import harness
 import machines
 from corosync_conf import KNET, Conf
-from files import SLOW_SYNCS
 from harness import LAB, OURS, PEER, PEER_ENV, wait_for
-from node import Child, Node
+from machines import SHARED_CONF
+from node import Node
 
 # It spares what makes the machine a part of the lab. The test of /run/over keeps it from ever running on a host.
 POWER_OFF = """test -d /run/over
@@ -43,11 +44,11 @@ class Cluster:
     `env` has NAME=value words for both daemons, and `slow_disks` gives them syncs that Node.syncs_take can slow.
     With `ssh`, root can log in from each machine to each, and our programs are in PATH; pvecm starts daemons directly.
     With `systemd`, each is a clean Debian that has booted. It has /root/PACKAGE.deb for each of our packages, and
-    apt can install those of `offline`."""
+    apt can install those of `offline`. If that is None, each is a copy of this host with the build installed."""
 
-    def __init__(self, daemons: int | Sequence[str], conf: Conf = KNET, *, spare: int = 0, strangers: int = 0,
-                 configured: bool = True, ssh: bool = False, slow_disks: bool = False, systemd: bool = False,
-                 offline: str = booted_machines.OFFLINE, env: Sequence[str] = (),
+    def __init__(self, daemons: int | Sequence[str], conf: Conf = KNET, *, spare: int = 0,
+                 strangers: int = 0, configured: bool = True, ssh: bool = False, slow_disks: bool = False,
+                 systemd: bool = False, offline: str | None = booted_machines.OFFLINE, env: Sequence[str] = (),
                  programs: dict[int, str] | None = None, **changes: Any) -> None:
         names = [OURS] * daemons if isinstance(daemons, int) else list(daemons)
         self.by_id: dict[int, Node] = {}
@@ -63,8 +64,11 @@ class Cluster:
         self.peer_command = PEER_ENV + [os.path.join(PEER, "usr/sbin/corosync")]
         self.hostile = False  # somebody sends malformed frames, and may be accused of it
         self.breaks_invariants = False  # the test gives a daemon a state that only a bug could
+        self.explainer = "pvecm"  # the program that health_lab asks
+        # Causes that a fault brings on and off faster than health_lab can read its views. They are not compared.
+        self.side_effects: set[str] = set()
         self.off: set[int] = set()
-        self.children: list[Child] = []
+        self.children: list[subprocess.Popen[Any]] = []
         self.closed = False
         self.state = tempfile.mkdtemp(prefix="quorate-lab-")
         self.env = dict(os.environ, QUORATE_LAB=self.state)
@@ -77,13 +81,13 @@ class Cluster:
             harness.unpack_peer()
             self.lab("up", str(len(self.daemons) + strangers), str(self.settings.networks))
             if systemd:
-                booted_machines.boot_debian(self, offline)
+                booted_machines.boot_machines(self, offline)
             elif ssh:
                 machines.start_sshd(self)
             for node in self.listed if configured else ():
                 node.configure()
             for node in self:
-                node.totemd.env = [*env, *SLOW_SYNCS * slow_disks]
+                node.totemd.env = [*env, *(harness.slow_syncs() if slow_disks else ())]
                 node.cfsd.env = node.totemd.env + ["SLOW_DISK_FORGETS=1"] * slow_disks
         except BaseException:
             self.close()
@@ -115,19 +119,19 @@ class Cluster:
     def partition(self, *sides: Iterable[int]) -> None:
         self.lab("partition", *map(listed, sides))
 
-    def heal(self) -> None:
-        self.lab("heal")
+    def heal(self, *sides: Iterable[int]) -> None:
+        """Ends all faults of the network. The sides that are named stay apart."""
+        self.lab("heal", *map(listed, sides))
 
     def holder(self, name: str) -> str:
         """The pid of the process that holds the namespaces of "switch", or of a machine such as "node1"."""
         with open(os.path.join(self.state, name + ".pid")) as file:
             return file.read().strip()
 
-    def enter(self, node: Node) -> None:
+    def enter(self, number: int) -> None:
         """From now on, the node's commands run in what its systemd has booted."""
-        assert node.machine
-        with open(os.path.join(self.state, "node%d.pid" % node), "w") as file:
-            file.write(str(node.machine.pid))
+        with open(os.path.join(self.state, "node%d.pid" % number), "w") as file:
+            file.write(str(booted_machines.machine_of(self[number]).pid))
 
     def log_of(self, name: str) -> str:
         """What a program that was started under `name` has written."""
@@ -145,8 +149,9 @@ class Cluster:
             if child.poll() is None:
                 child.kill()
             child.wait()
-            assert child.stdout
-            child.stdout.close()
+            for pipe in filter(None, (child.stdin, child.stdout)):
+                with contextlib.suppress(BrokenPipeError):
+                    pipe.close()
         self.lab("down", check=False)
         os.write(self.guard, b"closed\n")
         os.close(self.guard)
@@ -182,6 +187,18 @@ class Cluster:
         """Starts totemd or corosync on these nodes or on all, and does not wait."""
         for node in self.each(nodes):
             node.totemd.start()
+
+    def mount(self) -> None:
+        """Starts cfsd on all nodes, and waits until they can write."""
+        for node in self.listed:
+            node.mount()
+        self.wait_writable(self.listed, 20)
+
+    def bring_up(self, seconds: float = 15) -> None:
+        """Starts cfsd once the ring is complete, so that the nodes have one history whatever their file allows."""
+        self.start_ring()
+        self.wait_members(self.listed, seconds)
+        self.mount()
 
     def boot(self, *numbers: int) -> None:
         """See Node.boot."""
@@ -266,6 +283,9 @@ class Cluster:
     def wait_writable(self, nodes: Iterable[int], seconds: float = 30) -> None:
         self.wait_status(nodes, seconds, writable=True)
 
+    def wait_shared_conf(self, seconds: float = 10) -> None:
+        wait_for("the cluster's corosync.conf", lambda: not self[1].attempt("test", "-e", SHARED_CONF)[0], seconds)
+
     def spread(self, writer: int, *readers: int) -> None:
         """Until the readers show all that `writer` shows. A write waits for a busy node for 100 ms only."""
         version = self[writer].status()["version"]
@@ -282,13 +302,14 @@ class ClusterTest(unittest.TestCase):
     lab: Cluster
     systemd = False  # whether systemd boots the machines of this class
 
-    def machines(self, count: int, networks: int = 2, **options: Any) -> Cluster:
+    def machines(self, count: int, conf: Conf = KNET, **options: Any) -> Cluster:
         """Machines with sshd and no cluster yet."""
-        return self.configured(count, networks=networks, ssh=True, configured=False, **options)
+        return self.configured(count, conf, ssh=True, configured=False, **options)
 
     def configured(self, daemons: int | Sequence[str], conf: Conf = KNET, **options: Any) -> Cluster:
         """Nodes with a corosync.conf, on which nothing runs."""
-        self.lab = Cluster(daemons, conf, **{"systemd": self.systemd, **options})
+        options.setdefault("systemd", self.systemd)
+        self.lab = Cluster(daemons, conf, **options)
         self.lab.case = self._testMethodName.removeprefix("test_")
         self.addCleanup(self.lab.close)
         self.addCleanup(self.show_logs, self.lab)
@@ -303,18 +324,15 @@ class ClusterTest(unittest.TestCase):
 
     def cluster(self, daemons: int | Sequence[str], conf: Conf = KNET, **options: Any) -> Cluster:
         """A cluster in which every node can write."""
+        lab = self.configured(daemons, conf, configured=not self.systemd, **options)
         if self.systemd:
-            lab = self.machines(daemons, conf=conf, networks=options.pop("networks", conf.networks), **options)
             booted_machines.set_up_quorate(lab)
         else:
-            lab = self.ring(daemons, conf, **options)
-            for node in lab.listed:
-                node.mount()
-        lab.wait_writable(lab.listed, 60 if self.systemd else 20)
+            lab.bring_up()
         return lab
 
     def show_logs(self, lab: Cluster) -> None:
-        for node in lab if harness.failed(self) and not lab.closed else ():
+        for node in lab.nodes() if harness.failed(self) and not lab.closed else []:
             try:
                 node.dump_state()
             except (OSError, AssertionError) as error:

@@ -20,8 +20,9 @@ trap '((--left)) || kill -KILL $$' DEBUG
 # Stands in for the first program that ./check runs.
 TEST_WITH_A_LAB = """#!/bin/sh
 python3 -Bc '
-import harness, signal
-lab = harness.Cluster([harness.OURS])
+import signal
+from lab import Cluster
+lab = Cluster(1)
 lab.lab("start", "1", "daemon", "sleep", "600")
 print(lab.state, signal.getsignal(signal.SIGINT) != signal.SIG_IGN, flush=True)
 signal.pause()'

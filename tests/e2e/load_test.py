@@ -10,7 +10,9 @@ import signal
 import time
 import unittest
 
+import corosync_conf
 import harness
+from lab import ClusterTest
 
 DAEMON = os.environ.get("QUORATE_DAEMON", harness.OURS)
 CELLS = [cell for cell in harness.CELLS if DAEMON == harness.OURS or not cell[1]]
@@ -25,15 +27,13 @@ LOSSY_RING = {"token": 3000, "totem": "token_retransmits_before_loss_const: 50"}
 LOSSY, LOSSY_LARGE = 2000, 14
 
 
-class LoadTest(harness.LabTest):
+class LoadTest(ClusterTest):
     MESSAGES, LARGE = 1500, 12  # how many of SIZES, and of about 1 MiB
     DEADLINE_S = 110
 
     def on_ring(self, body, cell, count, *words, **options):
         """Calls body(cluster, *words) with a new ring, and records what it returns."""
-        cluster = self.cluster([DAEMON] * count, transport=cell[0], secauth=cell[1], **options)
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 15)
+        cluster = self.ring([DAEMON] * count, corosync_conf.UDPU, transport=cell[0], secauth=cell[1], **options)
         harness.record(body.__name__, "%d nodes %s" % (count, harness.cell_name(*cell)), body(cluster, *words))
         cluster.close()
 
@@ -42,19 +42,18 @@ class LoadTest(harness.LabTest):
         nodes = cluster.nodes()
         each = -(-total // len(nodes))
         started = time.monotonic()
-        loads = [cluster.load(n, len(nodes), each, each * len(nodes), sizes, self.DEADLINE_S)
-                 for n in nodes]
+        loads = [n.load(len(nodes), each, each * len(nodes), sizes, self.DEADLINE_S) for n in nodes]
         outputs = harness.finish(loads, self.DEADLINE_S + 20)
         self.assertEqual(len(harness.orders(outputs)), 1, outputs)
         return time.monotonic() - started
 
     def all_sizes(self, cluster, total, exact):
-        ring = cluster.members(1)
+        ring = cluster[1].members()
         said = ["%d in %.1f s" % (total, self.one_order(cluster, total, SIZES))]
         for size, count in exact:
             took = self.one_order(cluster, count, (size, size))
             said.append("%d of %d B in %.1f s" % (count, size, took))
-        self.assertEqual(cluster.members(1)[2], ring[2])
+        self.assertEqual(cluster[1].members()[2], ring[2])
         return ", ".join(said)
 
     def order(self, cluster):
@@ -69,14 +68,14 @@ class LoadTest(harness.LabTest):
 
     def kill_and_return(self, cluster, node, survivors):
         """`node`, which is sending, dies; comes back, and sends again."""
-        before = cluster.members(survivors[0])[1]
-        cluster.kill(node)
+        before = cluster[survivors[0]].members()[1]
+        cluster[node].totemd.kill()
         cluster.wait_members(survivors, 40)
-        cluster.start(node)
-        cluster.wait_members(cluster.nodes(), 40)
-        self.assertNotEqual(cluster.members(survivors[0])[1], before)
-        return cluster.load(node, 1, self.MESSAGES, self.MESSAGES, SIZES, self.DEADLINE_S, senders=(node,),
-                            rate=self.MESSAGES / 20)
+        cluster[node].totemd.start()
+        cluster.wait_members(cluster, 40)
+        self.assertNotEqual(cluster[survivors[0]].members()[1], before)
+        return cluster[node].load(1, self.MESSAGES, self.MESSAGES, SIZES, self.DEADLINE_S,
+                                  senders=(node,), rate=self.MESSAGES / 20)
 
     def kills(self, cluster, percent):
         """Members die and return under load: the others see one order, without a gap."""
@@ -84,10 +83,10 @@ class LoadTest(harness.LabTest):
         *survivors, victim = cluster.nodes()
         each = -(-self.MESSAGES // len(survivors))
         started = time.monotonic()
-        loads = [cluster.load(n, len(cluster.nodes()), each, each * len(survivors), SIZES,
-                              self.DEADLINE_S, senders=survivors, rate=each / 8) for n in survivors]
-        doomed = cluster.load(victim, len(cluster.nodes()), self.MESSAGES, self.MESSAGES, SIZES,
-                              self.DEADLINE_S, rate=self.MESSAGES / 20)
+        loads = [cluster[n].load(len(cluster.nodes()), each, each * len(survivors), SIZES,
+                                 self.DEADLINE_S, senders=survivors, rate=each / 8) for n in survivors]
+        doomed = cluster[victim].load(len(cluster.nodes()), self.MESSAGES, self.MESSAGES, SIZES,
+                                      self.DEADLINE_S, rate=self.MESSAGES / 20)
         for _ in range(2):
             started_again = self.kill_and_return(cluster, victim, survivors)
             doomed.communicate(timeout=self.DEADLINE_S)
@@ -101,11 +100,11 @@ class LoadTest(harness.LabTest):
         nodes = cluster.nodes()
         half = len(nodes) // 2 + 1
         large, small = nodes[:half], nodes[half:]
-        cluster.lab("partition", ",".join(map(str, large)), ",".join(map(str, small)))
+        cluster.partition(large, small)
         cluster.wait_members(large, 20)
         cluster.wait_members(small, 20, quorate=False)
         started = time.monotonic()
-        cluster.lab("heal")
+        cluster.heal()
         cluster.wait_members(nodes, 20)
         took = time.monotonic() - started
         self.one_order(cluster, 300, SIZES)
@@ -121,34 +120,33 @@ class Load(LoadTest):
     def test_offload(self):
         """Runs of frames reach a totemd in one piece and a corosync as single datagrams. A node whose MTU is too
         small for runs sends single datagrams, and says so."""
-        cluster = self.cluster([harness.OURS, harness.OURS, harness.PEERS])
-        for node in cluster.nodes():
+        cluster = self.configured([harness.OURS, harness.OURS, harness.PEERS], corosync_conf.UDPU)
+        for node in cluster:
             cluster.lab("offload", str(node), "on")
-        cluster.run(2, "ip", "route", "change", "10.99.0.0/24", "dev", "eth0", "mtu", "1300")
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 15)
+        cluster[2].run("ip", "route", "change", "10.99.0.0/24", "dev", "eth0", "mtu", "1300")
+        cluster.start_ring()
+        cluster.wait_members(cluster, 15)
         self.one_order(cluster, 300, SIZES)
-        cluster.wait_log(2, "UDP offload is refused")
-        cluster.dump_state(1)
-        cluster.dump_state(2)
-        self.assertRegex(cluster.log(1), r"send errors 0 segmented [1-9]\d* coalesced \d+ offload refused 0 ")
-        self.assertRegex(cluster.log(2), r"send errors 0 segmented \d+ coalesced [1-9]\d* offload refused [1-9]")
+        cluster[2].totemd.wait_log("UDP offload is refused")
+        cluster[1].dump_state()
+        cluster[2].dump_state()
+        self.assertRegex(cluster[1].totemd.log(), r"send errors 0 segmented [1-9]\d* coalesced \d+ offload refused 0 ")
+        self.assertRegex(cluster[2].totemd.log(),
+                         r"send errors 0 segmented \d+ coalesced [1-9]\d* offload refused [1-9]")
 
     def test_no_part_is_sent_in_vain(self):
         """libcpg gives a message up, to begin it anew, when one of its parts is turned away for a
         second. A ring that is so slow would carry first parts for ever."""
-        cluster = self.cluster([DAEMON] * 2, token=10000)
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 15)
+        cluster = self.ring([DAEMON] * 2, corosync_conf.UDPU, token=10000)
 
         def parts():
-            text = cluster.tool(1, "corosync-cmapctl", "-g", "runtime.services.cpg.6.tx")
+            text = cluster[1].tool("corosync-cmapctl", "-g", "runtime.services.cpg.6.tx")
             return int(text.split()[-1])
-        load = cluster.load(1, 1, 8, 8, (3 * PIECE,) * 2, rate=4)
+        load = cluster[1].load(1, 8, 8, (3 * PIECE,) * 2, rate=4)
         harness.wait_for("the first part", parts, 10)
-        cluster.signal(2, signal.SIGSTOP)
+        cluster[2].totemd.signal(signal.SIGSTOP)
         time.sleep(3)  # the fault
-        cluster.signal(2, signal.SIGCONT)
+        cluster[2].totemd.signal(signal.SIGCONT)
         harness.finish([load], 60)
         self.assertEqual(parts(), 8 * 3)
 

@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 import harness
-import machines
+from lab import ClusterTest
 
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 # Docker's default capabilities.
@@ -145,34 +145,34 @@ class AsCaller(unittest.TestCase):
         self.assertEqual(left_behind(self.state), [])
 
 
-class OnALabMachine(machines.MachinesTest):
+class OnALabMachine(ClusterTest):
     def play(self, user, *words, fuse):
         """What ./quickstart and its demo print on a machine with a real node, which must notice nothing."""
-        lab = self.machines(1)
+        lab = self.machines(1, networks=1)
         lab.form()
         lab.wait_writable([1])
         tree = prebuilt(self)
-        lab.shell(1, "chown -R 65534 %s; mknod -m %s /run/fuse c 10 229; mount --bind /run/fuse /dev/fuse"
-                  % (tree, "666" if fuse else "600"))
+        lab[1].shell("chown -R 65534 %s; mknod -m %s /run/fuse c 10 229; mount --bind /run/fuse /dev/fuse"
+                     % (tree, "666" if fuse else "600"))
         state = tree / "local"
 
         def quickstart(*words):
-            return lab.succeed(1, *user, "env", "QUORATE_LOCAL=%s" % state, "PATH=%s/tools:/usr/bin:/bin" % tree,
-                               "sh", "-c", '"$@" 2>&1', "sh", str(tree / "quickstart"), *words)
+            return lab[1].succeed(*user, "env", "QUORATE_LOCAL=%s" % state, "PATH=%s/tools:/usr/bin:/bin" % tree,
+                                  "sh", "-c", '"$@" 2>&1', "sh", str(tree / "quickstart"), *words)
 
         def real_node():
-            return lab.shell(1, """pgrep -x 'totemd|cfsd'; cat /proc/mounts /etc/corosync/corosync.conf; ls -R /etc/pve
+            return lab[1].shell("""pgrep -x 'totemd|cfsd'; cat /proc/mounts /etc/corosync/corosync.conf; ls -R /etc/pve
                                    ls /dev/shm/*/ | grep @ || true; pvecm status | grep -E 'Ring ID|Quorate'""")
 
         before = real_node()
         said = quickstart(*words) + quickstart("demo")
         if "no filesystem" not in said:
-            said += lab.succeed(1, *user, "stat", "-c", "owner %u", str(state / "node2/etc/pve/quickstart-demo"))
+            said += lab[1].succeed(*user, "stat", "-c", "owner %u", str(state / "node2/etc/pve/quickstart-demo"))
         self.assertNotEqual(real_node(), before)
         quickstart("down")
         harness.wait_for("the machine as it was", lambda: real_node() == before, 60)
         self.assertEqual(left_behind(state), [])
-        self.assertNotIn("127.99.", lab.log(1))
+        self.assertNotIn("127.99.", lab[1].totemd.log())
         lab.wait_writable([1])
         return said
 

@@ -8,40 +8,42 @@ import unittest
 import harness
 import machines
 import pmxcfs_db
+from corosync_conf import UDPU
 from harness import wait_for
+from lab import ClusterTest
 
 AS_NOBODY = "setpriv --reuid=65534 --regid=65534 --clear-groups"
 TOOLS = ("totemctl quorum -s", "totemctl cmap", "totemctl cfg -s", "totemctl cpg", "pvecm status", "pvecm nodes")
 
 
-class OneMachine(machines.MachinesTest):
+class OneMachine(ClusterTest):
     def setUp(self):
-        self.lab = lab = self.machines(1)
-        lab.write(1, machines.CONF, lab.conf())
+        lab = self.machines(1, UDPU)
+        lab[1].write(machines.CONF, lab.conf())
 
     def refused(self, script):
-        status, out, err = self.lab.attempt(1, "bash", "-c", script, timeout=30)
+        status, out, err = self.lab[1].attempt("bash", "-c", script, timeout=30)
         self.assertIn(status, (1, 255), out + err)
         return err
 
     def test_the_ring_daemon_of_another_user_is_not_used(self):
         lab = self.lab
-        lab.shell(1, "install -d -o nobody /var/lib/theirs; cp $(which totemd totemctl) /var/lib/theirs")
-        lab.write(1, "/var/lib/theirs/conf", lab.conf().replace(
-            "system {", "uidgid {\n uid: nobody\n}\nsystem {\n state_dir: /var/lib/theirs"))
-        lab.shell(1, "cd /var/lib/theirs; %s ./totemd -c conf -l pid" % AS_NOBODY)
+        lab[1].shell("install -d -o nobody /var/lib/theirs; cp $(which totemd totemctl) /var/lib/theirs")
+        lab[1].write("/var/lib/theirs/conf",
+                     lab.conf().replace("system {", "uidgid {\n uid: nobody\n}\nsystem {\n state_dir: /var/lib/theirs"))
+        lab[1].shell("cd /var/lib/theirs; %s ./totemd -c conf -l pid" % AS_NOBODY)
         lab.wait_members([1], 10)  # corosync's tool believes any daemon
-        self.assertIn("Quorate:", lab.shell(1, AS_NOBODY + " /var/lib/theirs/totemctl quorum -s"))
+        self.assertIn("Quorate:", lab[1].shell(AS_NOBODY + " /var/lib/theirs/totemctl quorum -s"))
         for command in TOOLS:
             self.assertIn("it runs as neither root nor this user", self.refused(command), command)
-        lab.start_daemons(1, ["cfsd"])
-        harness.wait_text("the log", lambda: lab.daemon_log(1, "cfsd"), "it runs as neither root nor this user")
-        self.assertNotIn("quorate_cfs", lab.tool(1, "corosync-cpgtool"))
-        self.assertFalse(lab.files_status(1).get("writable"))
-        lab.stop_daemons(1, ["totemd"])
-        lab.start_daemons(1, ["totemd"])
+        lab[1].cfsd.start()
+        harness.wait_text("the log", lambda: lab[1].cfsd.log(), "it runs as neither root nor this user")
+        self.assertNotIn("quorate_cfs", lab[1].tool("corosync-cpgtool"))
+        self.assertFalse(lab[1].status().get("writable"))
+        lab[1].stop("totemd")
+        lab[1].totemd.start()
         lab.wait_writable([1])
-        self.assertIn("quorate_cfs", lab.tool(1, "corosync-cpgtool"))
+        self.assertIn("quorate_cfs", lab[1].tool("corosync-cpgtool"))
 
     def test_a_huge_configuration_gets_a_short_answer(self):
         lab = self.lab
@@ -52,40 +54,40 @@ class OneMachine(machines.MachinesTest):
                               ("totem {\n" + "join: x\n" * 1000 + "}\n", "980 more errors"),
                               ("abc: 1\n" * 1000, "1979 more warnings"),
                               (nodes, "more than the 384")):
-            lab.write(1, "/run/huge.conf", lab.conf() + extra)
+            lab[1].write("/run/huge.conf", lab.conf() + extra)
             for command in ("totemd -t -c", "pvecm config check"):
                 with self.subTest(wanted, command=command):
-                    status, out, err = lab.attempt(1, "bash", "-c", "ulimit -v 1000000; %s /run/huge.conf" % command)
+                    status, out, err = lab[1].attempt("bash", "-c", "ulimit -v 1000000; %s /run/huge.conf" % command)
                     self.assertIn(status, (0,) if "warnings" in wanted else (1, 8, 255), err[-500:])
                     self.assertLess(len((out + err).splitlines()), 30)
                     self.assertIn(wanted, out + err)
 
     def test_roots_corosync_is_used_also_with_ipc_over_sockets(self):
         lab = self.lab
-        lab.write(1, machines.CONF, lab.conf().replace("system {", "system {\n qb_ipc_type: socket"))
+        lab[1].write(machines.CONF, lab.conf().replace("system {", "system {\n qb_ipc_type: socket"))
         lab.daemons[1] = harness.PEERS
-        lab.start(1)
-        wait_for("an answer", lambda: lab.attempt(1, "totemctl", "cmap", "-g", "totem.version")[0] == 0, 10)
+        lab[1].totemd.start()
+        wait_for("an answer", lambda: lab[1].attempt("totemctl", "cmap", "-g", "totem.version")[0] == 0, 10)
 
     def test_the_lock_file_and_the_state_directory_can_be_named(self):
         lab = self.lab
-        lab.write(1, machines.CONF, lab.conf().replace("  transport: udpu\n", ""))
-        lab.shell(1, "mkdir /var/lib/other; head -c 8 /dev/zero >/var/lib/other/ringid_1")
-        self.assertIn("'transport: knet'", lab.shell(1, "STATE_DIRECTORY=/var/lib/other totemd -t 2>&1"))
-        lab.write(1, machines.CONF, lab.conf())
+        lab[1].write(machines.CONF, lab.conf().replace("  transport: udpu\n", ""))
+        lab[1].shell("mkdir /var/lib/other; head -c 8 /dev/zero >/var/lib/other/ringid_1")
+        self.assertIn("'transport: knet'", lab[1].shell("STATE_DIRECTORY=/var/lib/other totemd -t 2>&1"))
+        lab[1].write(machines.CONF, lab.conf())
         # The health checks run this from other units.
-        lab.shell(1, "STATE_DIRECTORY=/missing totemd --start-check")
-        lab.shell(1, "rm /var/lib/other/*; STATE_DIRECTORY=/var/lib/other:/missing totemd -l /run/other.pid")
+        lab[1].shell("STATE_DIRECTORY=/missing totemd --start-check")
+        lab[1].shell("rm /var/lib/other/*; STATE_DIRECTORY=/var/lib/other:/missing totemd -l /run/other.pid")
         lab.wait_members([1], 10)
-        self.assertEqual(int(lab.shell(1, "cat /run/other.pid; test ! -e /run/corosync.pid")), lab.pid(1))
-        lab.shell(1, "test -e /var/lib/other/ringid_1; test ! -e /var/lib/corosync/ringid_1")
+        self.assertEqual(int(lab[1].shell("cat /run/other.pid; test ! -e /run/corosync.pid")), lab[1].totemd.pid())
+        lab[1].shell("test -e /var/lib/other/ringid_1; test ! -e /var/lib/corosync/ringid_1")
 
     def test_oversized_input_is_refused_with_little_memory(self):
         lab = self.lab
-        lab.start_daemons(1, ["totemd"])
+        lab[1].totemd.start()
         lab.wait_members([1], 10)
         limited = "ulimit -v 200000; "
-        lab.shell(1, "head -c 262144 /dev/zero | totemctl cmap -s test.key bin -")
+        lab[1].shell("head -c 262144 /dev/zero | totemctl cmap -s test.key bin -")
         for words, error in (("-s test.key bin /dev/zero", "/dev/zero: a value has at most 256 KiB"),
                              ("-s test.key bin - </dev/zero", "at most 256 KiB"),
                              ("-s test.key bin /etc", "/etc: cannot be read"),

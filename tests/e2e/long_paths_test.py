@@ -5,7 +5,9 @@ import unittest
 
 import files
 import harness
-from harness import OURS, wait_for
+from corosync_conf import UDPU
+from harness import wait_for
+from lab import ClusterTest
 
 # Leaves the script in a directory whose path has 4020 bytes below /etc/pve.
 DESCEND = """
@@ -37,46 +39,46 @@ os.rename('/etc/pve/t', '/etc/pve/top')
 """
 
 
-class LongPaths(files.FilesTest):
+class LongPaths(ClusterTest):
     def is_reported(self):
-        return "path_too_long" in self.pvecm(1, "explain", "-json", check=False)
+        return "path_too_long" in self.lab[1].pvecm("explain", "-json", check=False)
 
     def test_the_longest_path_can_be_backed_up_and_restored(self):
-        self.ring([OURS], quorum="files_follow_quorum: yes")
-        self.write(1, "note", "")
-        self.pvecm(1, "backup", "/run/empty")
-        self.lab.run(1, "python3", "-c", DESCEND + AT_THE_LIMIT)
-        self.pvecm(1, "backup", "/run/backup")
+        lab = self.cluster(1, UDPU, quorum="files_follow_quorum: yes")
+        lab[1].write("note", "")
+        lab[1].pvecm("backup", "/run/empty")
+        lab[1].run("python3", "-c", DESCEND + AT_THE_LIMIT)
+        lab[1].pvecm("backup", "/run/backup")
         self.assertFalse(self.is_reported())
 
         listing = "find top -printf '%p %m %s\\n' | sort"
-        before = self.in_mount(1, listing)
-        self.pvecm(1, "restore", "/run/backup", "-to", "/run/copy")
-        self.assertEqual(self.shell(1, "cd /run/copy; find top | sort"), self.in_mount(1, "find top | sort"))
-        self.in_mount(1, "rm -r top")
-        self.pvecm(1, "restore", "/run/backup", files.MOUNT + "/top/" + ("ä" * 125 + "/") * 16 + "f" * 75)
-        self.pvecm(1, "restore", "/run/backup")
-        self.assertEqual(self.in_mount(1, listing), before)
-        self.pvecm(1, "restore", "/run/empty", "-yes")
-        self.assertNotIn("top", self.listing(1))
+        before = lab[1].in_mount(listing)
+        lab[1].pvecm("restore", "/run/backup", "-to", "/run/copy")
+        self.assertEqual(lab[1].run("sh", "-ec", "cd /run/copy; find top | sort"), lab[1].in_mount("find top | sort"))
+        lab[1].in_mount("rm -r top")
+        lab[1].pvecm("restore", "/run/backup", files.MOUNT + "/top/" + ("ä" * 125 + "/") * 16 + "f" * 75)
+        lab[1].pvecm("restore", "/run/backup")
+        self.assertEqual(lab[1].in_mount(listing), before)
+        lab[1].pvecm("restore", "/run/empty", "-yes")
+        self.assertNotIn("top", lab[1].listing())
 
     @harness.long_only
     def test_a_stored_longer_path_is_named_and_can_be_shortened_or_removed(self):
-        self.ring([OURS], token=3000)
-        self.pvecm(1, "backup", "/run/early")
+        lab = self.cluster(1, UDPU, token=3000)
+        lab[1].pvecm("backup", "/run/early")
         for number, remedy in enumerate(("rm -r top", "mv top to; mv to t")):
-            self.stop(1)
-            self.shell(1, "cd %s; rm *.db*; install -m 600 %s/tests/data/long_path/cfs.db ."
-                       % (files.STATE, harness.SOURCE))
-            self.start(1)
-            self.wait_writable([1])
+            lab[1].cfsd.stop()
+            lab[1].shell("cd %s; rm *.db*; install -m 600 %s/tests/data/long_path/cfs.db ."
+                         % (files.STATE, harness.SOURCE))
+            lab[1].mount()
+            lab.wait_writable([1], 20)
             wait_for("the problem", self.is_reported, 20)
-            self.assertIn("/etc/pve/top/", self.pvecm(1, "explain", check=False))
+            self.assertIn("/etc/pve/top/", lab[1].pvecm("explain", check=False))
             for words in ("backup", "/run/deep"), ("restore", "/run/early", "-yes"):
-                self.assertIn('It begins with "/top/', self.pvecm(1, *words, status=1))
-            self.in_mount(1, remedy)
+                self.assertIn('It begins with "/top/', lab[1].pvecm(*words, status=1))
+            lab[1].in_mount(remedy)
             wait_for("its end", lambda: not self.is_reported(), 20)
-            self.pvecm(1, "backup", "/run/backup%d" % number)
+            lab[1].pvecm("backup", "/run/backup%d" % number)
 
 
 if __name__ == "__main__":

@@ -11,9 +11,10 @@ import sys
 import time
 import unittest
 
-import files
 import harness
+from corosync_conf import UDPU
 from harness import long_only, wait_for
+from lab import ClusterTest
 from traffic import Traffic
 
 sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
@@ -44,34 +45,33 @@ PROXMOX_TOTEM = """totem {
 """
 
 
-class NetworksTest(files.FilesTest):
+class NetworksTest(ClusterTest):
     def begin(self, edit=None, networks=2, listed=None, programs=(), **options):
         """A cluster under load. `edit` changes the text of its configuration."""
-        self.lab = self.cluster([harness.OURS] * len(NODES), networks=networks, **options)
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.programs.update(programs)
-        self.lab.networks = listed or self.lab.networks
+        lab = self.configured([harness.OURS] * len(NODES), UDPU, networks=networks, **options)
+        lab.programs.update(programs)
+        lab.networks = listed or lab.networks
         for node in NODES:
-            self.lab.write(node, "/etc/corosync/corosync.conf", (edit or str)(self.lab.conf()))
-        self.lab.start()
-        self.lab.wait_members(NODES, 15)
+            lab[node].write("/etc/corosync/corosync.conf", (edit or str)(lab.conf()))
+        lab.start_ring()
+        lab.wait_members(NODES, 15)
         for node in NODES:
-            self.start(node)
-        self.wait_writable(NODES)
+            lab[node].mount()
+        lab.wait_writable(NODES, 20)
         self.wait_all_up()
-        self.first_ring = self.lab.members(1)
-        self.traffic = Traffic(self, self.lab)
+        self.first_ring = lab[1].members()
+        self.traffic = Traffic(lab)
 
     def end(self):
         self.traffic.finish()
         for node in NODES:
-            self.assertEqual(self.lab.members(node), self.first_ring)
+            self.assertEqual(self.lab[node].members(), self.first_ring)
 
     def on(self, network, *words):
         self.lab.lab("network", str(network), *map(str, words))
 
     def reports(self, node, peer, network):
-        return re.findall(r"Path to node %d on network %d is (.*)" % (peer, network), self.lab.log(node))
+        return re.findall(r"Path to node %d on network %d is (.*)" % (peer, network), self.lab[node].totemd.log())
 
     def wait_path(self, node, peer, network, pattern, seconds=30):
         wait_for("node %d reports its path to node %d on network %d as %r" % (node, peer, network, pattern),
@@ -86,7 +86,7 @@ class NetworksTest(files.FilesTest):
             self.wait_network(network, UP)
 
     def bytes_sent(self, node):
-        links = json.loads(self.lab.run(node, "ip", "-j", "-s", "link"))
+        links = json.loads(self.lab[node].run("ip", "-j", "-s", "link"))
         sent = {link["ifname"]: link["stats64"]["tx"]["bytes"] for link in links}
         return [sent["eth%d" % network] for network in self.lab.networks]
 
@@ -102,7 +102,7 @@ class NetworksTest(files.FilesTest):
     def recover(self):
         """While the fault lasts the cluster works; after it, all networks are in use."""
         self.traffic.wait_progress()
-        self.lab.lab("heal")
+        self.lab.heal()
         self.wait_all_up()
         self.assert_all_networks_carry_data()
 
@@ -118,11 +118,11 @@ class NetworksTest(files.FilesTest):
         self.wait_path(1, 2, network, "down to node 2: no heartbeat arrives")
         self.wait_path(2, 1, network, "down from node 1: no heartbeat arrives")
         self.wait_path(1, 3, network, UP)
-        shown = json.loads(self.lab.run(1, harness.client("totemctl"), "cfg", "-s", "--json"))
+        shown = json.loads(self.lab[1].run(harness.client("totemctl"), "cfg", "-s", "--json"))
         path = shown["nodes"][1]["links"][network]["path"]
         self.assertEqual((path["state"], path["in_use"], path["out"]["fault"]), ("down", False, "dead"))
-        self.assertIn("addr\t= %s\n" % self.lab.address(1, network),
-                      self.lab.run(1, harness.client("totemctl"), "cfg", "-s"))
+        self.assertIn("addr\t= %s\n" % self.lab[1].address(network),
+                      self.lab[1].run(harness.client("totemctl"), "cfg", "-s"))
         self.recover()
 
     def lose_frames(self, network):
@@ -205,11 +205,11 @@ class Files(NetworksTest):
         def proxmox(text):  # only corosync 3 has `timestamp: hires`
             return text[text.index("nodelist {"):].replace("  timestamp: hires\n", "") + PROXMOX_TOTEM
         self.begin(proxmox, secauth=True)
-        self.assertIn("UDP/IP Multicast", self.lab.log(1))
-        self.assertIn("transport udp\n", self.lab.tool(1, "corosync-cfgtool", "-s"))
+        self.assertIn("UDP/IP Multicast", self.lab[1].totemd.log())
+        self.assertIn("transport udp\n", self.lab[1].tool("corosync-cfgtool", "-s"))
         self.on(0, "blackout")
         self.wait_network(0, DEAD)
-        self.assertIn("no heartbeat arrives", self.lab.run(1, harness.client("totemctl"), "cfg", "-s"))
+        self.assertIn("no heartbeat arrives", self.lab[1].run(harness.client("totemctl"), "cfg", "-s"))
         self.recover()
         self.cut(1)
         self.cut_one_direction(0)
@@ -234,14 +234,13 @@ class Manual(NetworksTest):
     def count_multicasts(self, node):
         """Counts those that arrive on each network with the manual's ports, and are too long for heartbeats."""
         rules = "".join("add rule ip rrp in iifname eth%d ip daddr %s udp sport 5404 udp dport 5405 "
-                        "ip saddr != %s meta length > 1000 counter;"
-                        % (network, group, self.lab.address(node, network))
+                        "ip saddr != %s meta length > 1000 counter;" % (network, group, self.lab[node].address(network))
                         for network, group in enumerate(self.GROUPS))
-        self.lab.run(node, "nft", "add table ip rrp; add chain ip rrp in { type filter hook input priority 0; };"
-                     + rules)
+        self.lab[node].run("nft", "add table ip rrp; add chain ip rrp in { type filter hook input priority 0; };"
+                           + rules)
 
     def multicasts(self, node):
-        return [int(count) for count in re.findall(r"packets (\d+)", self.lab.run(node, "nft", "list table ip rrp"))]
+        return [int(count) for count in re.findall(r"packets (\d+)", self.lab[node].run("nft", "list table ip rrp"))]
 
     def wait_multicasts(self, *networks):
         before = {node: self.multicasts(node) for node in NODES}
@@ -251,10 +250,10 @@ class Manual(NetworksTest):
 
     def wait_ring_status(self, faulty=None):
         """As a monitor for corosync 2 reads it."""
-        wanted = ["Marking ringid %d interface %s FAULTY" % (k, self.lab.address(1, k)) if k == faulty
+        wanted = ["Marking ringid %d interface %s FAULTY" % (k, self.lab[1].address(k)) if k == faulty
                   else "ring %d active with no faults" % k for k in (0, 1)]
         wait_for("the status %s" % wanted, lambda: wanted == re.findall(
-            r"status\s*=\s*(\S.+)", self.lab.run(1, harness.client("totemctl"), "cfg", "-s")), 30)
+            r"status\s*=\s*(\S.+)", self.lab[1].run(harness.client("totemctl"), "cfg", "-s")), 30)
 
     def test_both_rings_carry_frames_and_either_may_fail(self):
         [(_, text)] = shown.BLOCK.findall(shown.sections(shown.read("docs/admin/networks.md"))["RRP"])
@@ -293,7 +292,7 @@ class Priorities(NetworksTest):
         self.on(1, "blackout")
         self.wait_network(1, DEAD)
         self.traffic.wait_progress()
-        self.lab.lab("heal")
+        self.lab.heal()
         self.end()
 
     def test_the_backup_is_used_only_while_the_preferred_network_fails(self):
@@ -314,11 +313,10 @@ class Reload(NetworksTest):
         """Through /etc/pve, as an administrator does it."""
         self.version += 1
         text = text.replace("config_version: 1\n", "config_version: %d\n" % self.version)
-        self.write(1, "corosync.conf", text)
+        self.lab[1].write("corosync.conf", text)
         for node in NODES:
-            wait_for("node %d runs version %d" % (node, self.version),
-                     lambda: self.lab.tool(node, "corosync-cmapctl", "-g", "totem.config_version")
-                     .endswith("= %d\n" % self.version), 20)
+            wait_for("node %d runs version %d" % (node, self.version), lambda: self.lab[node].tool(
+                "corosync-cmapctl", "-g", "totem.config_version").endswith("= %d\n" % self.version), 20)
 
     def add_move_remove(self, **options):
         self.version = 1
@@ -327,12 +325,12 @@ class Reload(NetworksTest):
         self.reload(self.lab.conf())
         self.recover()
 
-        self.lab.run(2, "ip", "addr", "add", "10.99.1.22/24", "dev", "eth1")
+        self.lab[2].run("ip", "addr", "add", "10.99.1.22/24", "dev", "eth1")
 
         def moved():
             return self.lab.conf().replace("10.99.1.2\n", "10.99.1.22\n")
         self.reload(moved())
-        self.lab.wait_log(2, "Configured link number 1: local addr: 10.99.1.22")
+        self.lab[2].totemd.wait_log("Configured link number 1: local addr: 10.99.1.22")
         self.recover()
 
         self.lab.networks = [1]
@@ -352,15 +350,15 @@ class OneNetwork(NetworksTest):
     def test_a_short_loss_of_the_only_link_changes_no_membership(self):
         self.begin(networks=1, token=5000)
         self.on(0, "link", 2, "down")
-        self.lab.wait_log(2, "is now down")
+        self.lab[2].totemd.wait_log("is now down")
         self.on(0, "link", 2, "up")
         self.end()
 
     def small_mtu(self, transport):
         self.begin(networks=1, transport=transport)
         self.on(0, "mtu", 3, 1400)
-        self.write(1, "large", "x" * 20000)
-        self.assertEqual(self.read(3, "large"), "x" * 20000)
+        self.lab[1].write("large", "x" * 20000)
+        self.assertEqual(self.lab[3].read("large"), "x" * 20000)
         self.wait_path(1, 3, 0, r"degraded .*to node 3: its MTU is 140\d, .*")
         self.traffic.wait_progress()
         self.on(0, "mtu", 3, 1500)

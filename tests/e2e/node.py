@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING, Any
 
 import harness
 from corosync_conf import KEY_TEXT
-from files import MOUNT
 from harness import OURS, PEER, PEER_ENV, wait_for
-from machines import CONF, KEY, PATH
+from machines import CONF, KEY, MOUNT, PATH
 
 if TYPE_CHECKING:
     from booted_machines import Machine
@@ -27,6 +26,7 @@ class Daemon:
     def __init__(self, node: "Node", role: str) -> None:
         self.node, self.role = node, role
         self.env: list[str] = []  # NAME=value words for each start
+        self.words: list[str] = []  # options for each start
         self.unit = "corosync" if role == OURS else role
         self.log_name = "daemon" if role == OURS else role
 
@@ -36,7 +36,7 @@ class Daemon:
 
     def start(self, *words: str, env: Iterable[str] = ()) -> None:
         """Does not wait for it."""
-        node, env = self.node, [*self.env, *env]
+        node, env, words = self.node, [*self.env, *env], (*self.words, *words)
         if self.name != self.role:
             node.spawn(self.log_name, *node.lab.peer_command, "-f", *words)
         elif node.machine:
@@ -124,10 +124,14 @@ class Node(int):
         self.machine.reboot(power_cut)
         self.lab.enter(self)
 
-    def start(self) -> None:
-        """Starts both daemons, and waits for neither."""
-        self.totemd.start()
-        self.cfsd.start()
+    def daemon(self, name: str) -> Daemon:
+        """Also another program or unit that is started and logs like these two."""
+        return {"totemd": self.totemd, "cfsd": self.cfsd}.get(name) or Daemon(self, name)
+
+    def start(self, *daemons: str) -> None:
+        """Starts these daemons or both, and waits for neither."""
+        for name in daemons or ("totemd", "cfsd"):
+            self.daemon(name).start()
 
     def mount(self, *words: str, env: Iterable[str] = ()) -> None:
         """Starts cfsd, and waits until it has mounted /etc/pve."""
@@ -231,7 +235,7 @@ class Node(int):
         return self.lab.log_of("%s%d" % (name, self))
 
     def load(self, members: int, send: int, expect: int, sizes: tuple[int, int] = (64, 64), deadline: float = 60,
-             trace: str | None = None, rate: int = 0, senders: Iterable[int] = (), own_share: bool = False) -> Child:
+             trace: str | None = None, rate: float = 0, senders: Iterable[int] = (), own_share: bool = False) -> Child:
         """Starts tests/clients/cpg_load. harness.finish() waits for it."""
         command = [harness.client("cpg_load"), "--members", str(members), "--send", str(send),
                    "--expect", str(expect), "--size", str(sizes[0]), str(sizes[1]),

@@ -2,44 +2,45 @@
 """Network interfaces whose state misleads: they work without a carrier, only stand by, or lose what they accept."""
 
 import json
-import pathlib
 import re
 import subprocess
 import unittest
 
 import harness
+from corosync_conf import KNET, UDPU
 from harness import OURS, PEERS
+from lab import ClusterTest
 
 NODES = (1, 2, 3)
 
 
 def statistic(cluster, node, name):
-    return cluster.tool(node, "corosync-cmapctl", "-m", "stats", "-g", "stats." + name).split("= ")[-1].strip()
+    return cluster[node].tool("corosync-cmapctl", "-m", "stats", "-g", "stats." + name).split("= ")[-1].strip()
 
 
 def findings(cluster, node):
-    text = cluster.run(node, cluster.program(node, "totemctl"), "explain", "--json", "--last", "0", check=False)
+    text = cluster[node].run(cluster[node].program("totemctl"), "explain", "--json", "--last", "0", check=False)
     return json.dumps(json.loads(text))
 
 
 def set_cable(cluster, state):
     """That of node 3 on network 1. Its interface stays up, and only loses its carrier."""
-    switch = pathlib.Path(cluster.state, "switch.pid").read_text().strip()
+    switch = cluster.holder("switch")
     subprocess.run(["nsenter", "-t", switch, "-n", "ip", "link", "set", "net1port3", state], check=True)
 
 
-class NoCarrier(harness.LabTest):
+class NoCarrier(ClusterTest):
     """The ring's address is on a bridge whose only port is a guest's. A route leads over eth0."""
 
     def bridged(self, daemons, nodes, guest, **options):
-        cluster = self.cluster(daemons, secauth=True, token=None, **options)
+        cluster = self.configured(daemons, UDPU, secauth=True, token=None, **options)
         for node in nodes:
-            cluster.run(node, "sh", "-ec", """
+            cluster[node].run("sh", "-ec", """
                 ip link add vmbr type bridge; ip link add port type veth peer name guest
                 ip link set port master vmbr up; ip link set guest {1}; ip link set vmbr up
                 ip addr del {0}/24 dev eth0; ip addr add {0}/32 dev vmbr
-                ip route add 10.99.0.0/24 dev eth0""".format(cluster.address(node), guest))
-        cluster.start()
+                ip route add 10.99.0.0/24 dev eth0""".format(cluster[node].address(), guest))
+        cluster.start_ring()
         cluster.wait_members(NODES, 20)
         return cluster
 
@@ -56,39 +57,39 @@ class NoCarrier(harness.LabTest):
     @harness.long_only
     def test_the_route_is_chosen_by_port_or_mark(self):
         cluster = self.bridged([OURS] * 3, [3], "down", transport="knet")
-        cluster.run(3, "sh", "-ec", """
+        cluster[3].run("sh", "-ec", """
             sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0
             nft 'add table ip t; add chain ip t c { type route hook output priority 0; }; add rule ip t c mark set 7'
             ip route add 10.99.0.0/24 dev eth0 table 7; ip route replace 10.99.0.0/24 dev vmbr""")
         for selector in "ipproto udp dport 5405", "fwmark 7":
-            cluster.stop(3)
+            cluster[3].totemd.stop()
             cluster.wait_members((1, 2), 20)
-            cluster.run(3, "sh", "-ec", "ip rule add pref 7 %s table 7" % selector)
-            cluster.start(3)
+            cluster[3].run("sh", "-ec", "ip rule add pref 7 %s table 7" % selector)
+            cluster[3].totemd.start()
             cluster.wait_members(NODES, 20)
             harness.wait_for("no finding", lambda: '"interface_down"' not in findings(cluster, 3), 10)
             self.wait_path(cluster)
-            cluster.run(3, "ip", "rule", "del", "pref", "7")
+            cluster[3].run("ip", "rule", "del", "pref", "7")
 
     def test_the_last_guest_stops(self):
         for others in OURS, PEERS:
             cluster = self.bridged([others, others, OURS], [3], "up", transport="knet")
-            ring = cluster.members(1)
-            cluster.run(3, "ip", "link", "set", "guest", "down")
-            harness.finish([cluster.load(node, 3, 60, 180, rate=10, deadline=20) for node in NODES], 30)
-            self.assertEqual(cluster.members(1), ring)
+            ring = cluster[1].members()
+            cluster[3].run("ip", "link", "set", "guest", "down")
+            harness.finish([cluster[node].load(3, 60, 180, rate=10, deadline=20) for node in NODES], 30)
+            self.assertEqual(cluster[1].members(), ring)
             cluster.close()
 
 
-class SharedSwitch(harness.LabTest):
+class SharedSwitch(ClusterTest):
     """Both networks are on one switch. So eth0 of node 3 answers ARP for eth1, and receives its frames."""
 
     def shared(self, transport):
-        cluster = self.cluster([OURS] * 3, transport=transport, networks=2, secauth=True, token=None)
+        cluster = self.configured(3, UDPU, transport=transport, networks=2, secauth=True, token=None)
         for node in NODES:
-            cluster.run(node, "sysctl", "-qw", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.eth0.rp_filter=0",
-                        "net.ipv4.conf.all.arp_ignore=0", "net.ipv4.conf.eth0.arp_ignore=0")
-        cluster.start()
+            cluster[node].run("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=0", "net.ipv4.conf.eth0.rp_filter=0",
+                              "net.ipv4.conf.all.arp_ignore=0", "net.ipv4.conf.eth0.arp_ignore=0")
+        cluster.start_ring()
         cluster.wait_members(NODES, 20)
         self.wait_up(cluster)
         return cluster
@@ -98,15 +99,15 @@ class SharedSwitch(harness.LabTest):
 
     def expect_the_interface(self, cluster, observers):
         """The others get the answer of eth0 at once, and not only when their ARP entries have expired."""
-        hardware = json.loads(cluster.run(3, "ip", "-j", "link", "show", "eth0"))[0]["address"]
-        address = cluster.address(3, 1)
-        cluster.run(3, "nft", "add table ip t; add chain ip t c { type filter hook input priority 0; }; "
-                    "add rule ip t c iifname eth0 ip daddr %s counter" % address)
+        hardware = json.loads(cluster[3].run("ip", "-j", "link", "show", "eth0"))[0]["address"]
+        address = cluster[3].address(1)
+        cluster[3].run("nft", "add table ip t; add chain ip t c { type filter hook input priority 0; }; "
+                       "add rule ip t c iifname eth0 ip daddr %s counter" % address)
         for node in 1, 2:
-            cluster.run(node, "sh", "-ec", "ip route add {0} dev eth0; ip neigh replace {0} lladdr {1} dev eth0".format(
+            cluster[node].run("sh", "-ec", "ip route add {0} dev eth0; ip neigh replace {0} lladdr {1} dev eth0".format(
                 address, hardware))
         harness.wait_for("frames through eth0", lambda: int(re.findall(
-            r"packets (\d+)", cluster.run(3, "nft", "list", "chain", "ip", "t", "c"))[0]) > 200, 60)
+            r"packets (\d+)", cluster[3].run("nft", "list", "chain", "ip", "t", "c"))[0]) > 200, 60)
         for node in observers:
             harness.wait_for("the finding", lambda: '"interface_down"' in findings(cluster, node), 20)
             self.assertNotRegex(findings(cluster, node), '"(one_way|network_cut|no_route)"')
@@ -124,14 +125,14 @@ class SharedSwitch(harness.LabTest):
     @harness.long_only
     def test_the_interface_is_set_down_and_a_default_route_leads_nowhere(self):
         cluster = self.shared("knet")
-        cluster.run(3, "sh", "-ec", "ip route add default via 10.99.0.254; ip link set eth1 down")
+        cluster[3].run("sh", "-ec", "ip route add default via 10.99.0.254; ip link set eth1 down")
         self.expect_the_interface(cluster, (3,))
 
 
-class IdleLink(harness.LabTest):
+class IdleLink(ClusterTest):
     def test_heartbeats_are_not_counted_as_data(self):
-        cluster = self.cluster([OURS] * 3, transport="knet", networks=2, secauth=True, token=None)
-        cluster.start()
+        cluster = self.configured(3, KNET)
+        cluster.start_ring()
         cluster.wait_members(NODES, 20)
 
         def packets(link, kind):
@@ -145,28 +146,29 @@ class IdleLink(harness.LabTest):
         harness.wait_for("data on link 0 alone", lambda: growth() == [True, False, False], 20)
 
 
-class BrokenOffload(harness.LabTest):
+class BrokenOffload(ClusterTest):
     """Node 3 sends large messages, while the others send small ones."""
 
-    def ring(self, others, transport, lost=None, **options):
-        cluster = self.cluster([others, others, OURS], transport=transport, secauth=True, token=None, **options)
+    def started(self, others, transport, lost=None, **options):
+        cluster = self.configured([others, others, OURS], UDPU, transport=transport, secauth=True,
+                                  token=None, **options)
         if lost:
-            cluster.node_env[3] = ["LD_PRELOAD=" + harness.library("broken_offload"), "BROKEN_OFFLOAD=" + lost]
-        cluster.start()
+            cluster[3].totemd.env = ["LD_PRELOAD=" + harness.library("broken_offload"), "BROKEN_OFFLOAD=" + lost]
+        cluster.start_ring()
         cluster.wait_members(NODES, 30)
         return cluster
 
     def send(self, cluster, count=400):
-        ring, began = cluster.members(1), harness.now()
-        harness.finish([cluster.load(node, 3, count, 3 * count, sizes=(200000,) * 2 if node == 3 else (64, 64))
+        ring, began = cluster[1].members(), harness.now()
+        harness.finish([cluster[node].load(3, count, 3 * count, sizes=(200000,) * 2 if node == 3 else (64, 64))
                         for node in NODES], 70)
         harness.record("offload", self.id().split(".")[-1], "%.1f s" % (harness.now() - began))
-        self.assertEqual(cluster.members(1), ring)
+        self.assertEqual(cluster[1].members(), ring)
 
     def falls_back(self, *ring):
-        cluster = self.ring(*ring)
+        cluster = self.started(*ring)
         self.send(cluster)
-        cluster.wait_log(3, "UDP offload is turned off")
+        cluster[3].totemd.wait_log("UDP offload is turned off")
         self.assertIn('"udp_offload"', findings(cluster, 3))
         return cluster
 
@@ -182,20 +184,20 @@ class BrokenOffload(harness.LabTest):
 
     def test_all_on_udpu_and_then_the_remedy(self):
         cluster = self.falls_back(OURS, "udpu", "all")
-        cluster.totem = "udp_offload: no"
+        cluster.settings.totem = "udp_offload: no"
         for node in NODES:
-            cluster.write_files(node)
-        cluster.tool(3, "corosync-cfgtool", "-R", check=True)
+            cluster[node].configure()
+        cluster[3].tool("corosync-cfgtool", "-R", check=True)
         harness.wait_for("the end of the finding", lambda: '"udp_offload"' not in findings(cluster, 3), 10)
 
     def test_the_option_beside_corosync(self):
-        cluster = self.ring(PEERS, "knet", totem="udp_offload: no")
+        cluster = self.started(PEERS, "knet", totem="udp_offload: no")
         self.send(cluster, 10)
-        cluster.dump_state(3)
-        self.assertIn(" segmented 0 coalesced 0 ", cluster.log(3))
+        cluster[3].dump_state()
+        self.assertIn(" segmented 0 coalesced 0 ", cluster[3].totemd.log())
 
     def test_a_lossy_network_is_not_blamed_on_offload(self):
-        cluster = self.ring(OURS, "knet")
+        cluster = self.started(OURS, "knet")
         cluster.lab("loss", "3", "3")
         self.send(cluster)
         self.assertNotIn('"udp_offload"', findings(cluster, 3))

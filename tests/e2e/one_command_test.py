@@ -8,10 +8,12 @@ import unittest
 
 import harness
 import machines
-import move_cluster
 import proxmox_packages
 from harness import wait_for
-from move_cluster import GUEST, KEY
+from lab import ClusterTest
+from move_cluster import (GUEST, KEY, assert_ha_runs, assert_nothing_is_left, cluster_of_corosync,
+                          installed_packages, pacemaker_cluster, proxmox_events, proxmox_with_ha,
+                          run_move, serving, unpack_package, wait_pmxcfs)
 
 # Prints the number of each write that was acknowledged.
 WRITER = """
@@ -44,98 +46,100 @@ DROP_IN = "/etc/systemd/system/corosync.service.d"
 
 
 @harness.long_only
-class Proxmox(move_cluster.MoveTest):
+class Proxmox(ClusterTest):
+    systemd = True
+
     def back_under_writes(self, back):
         """`back` returns the cluster, and pmxcfs then has each write that cfsd has acknowledged."""
         lab = self.lab
-        self.assertEqual((set(self.packages()), set(self.serving())), ({"quorate"}, {"cfsd"}))
-        self.assert_ha_runs()
-        lab.write(2, "/root/writer", WRITER)
-        lab.shell(2, "systemd-run -u writer -p StandardOutput=file:/root/written bash /root/writer")
+        self.assertEqual((set(installed_packages(lab)), set(serving(lab))), ({"quorate"}, {"cfsd"}))
+        assert_ha_runs(lab)
+        lab[2].write("/root/writer", WRITER)
+        lab[2].shell("systemd-run -u writer -p StandardOutput=file:/root/written bash /root/writer")
         back()
-        lab.shell(2, "systemctl stop writer; test -s /root/written")
+        lab[2].shell("systemctl stop writer; test -s /root/written")
         # The stand-in does not replicate, where pmxcfs would take the newest database.
-        lab.shell(2, "for k in $(</root/written); do grep -qx $k /etc/pve/written-$k; done")
-        self.assertEqual((set(self.packages()), set(self.serving())), ({"corosync"}, {"pmxcfs"}))
-        lab.wait_members(lab.nodes(), 1)
-        self.assert_ha_runs()
-        self.assert_nothing_is_left()
-        for node in lab.nodes():
-            self.assertEqual(self.events(node, "started"), ["started %d.conf" % (100 * node)])
+        lab[2].shell("for k in $(</root/written); do grep -qx $k /etc/pve/written-$k; done")
+        self.assertEqual((set(installed_packages(lab)), set(serving(lab))), ({"corosync"}, {"pmxcfs"}))
+        lab.wait_members(lab, 1)
+        assert_ha_runs(lab)
+        assert_nothing_is_left(lab)
+        for node in lab:
+            self.assertEqual(proxmox_events(node, "started"), ["started %d.conf" % (100 * node)])
 
     def test_three_nodes_there_and_back(self):
-        lab = self.proxmox_with_ha(3, networks=2)
-        install = self.unpack("quorate") + " --cfsd"
-        installed = lab.shell(1, "dpkg -l")
-        self.assertIn("nothing was changed (in a script, add --yes)", self.move(install, typed="", status=1))
-        self.assertEqual(lab.shell(1, "dpkg -l"), installed)
-        said = self.move(install)
+        lab = proxmox_with_ha(self, 3, networks=2)
+        install = unpack_package(lab, "quorate") + " --cfsd"
+        installed = lab[1].shell("dpkg -l")
+        self.assertIn("nothing was changed (in a script, add --yes)", run_move(lab, install, typed="", status=1))
+        self.assertEqual(lab[1].shell("dpkg -l"), installed)
+        said = run_move(lab, install)
         self.assertEqual(said.count("Go on?"), 1)
         self.assertRegex(said, "(?s)node3: stop HA, install quorate .* start HA\n.*node3: done\n.*cfsd serves /etc/pve")
         self.assertNotRegex(said, r"Problem|\bfuse")
-        self.assertNotIn("Go on?", self.move(install))
-        self.back_under_writes(lambda: self.move("quorate-move back", 3))
+        self.assertNotIn("Go on?", run_move(lab, install))
+        self.back_under_writes(lambda: run_move(lab, "quorate-move back", 3))
 
     def test_two_nodes_there_and_back(self):
-        self.proxmox_with_ha(2)
-        install = self.unpack("quorate") + " --cfsd"
-        self.assertIn("HA would reboot the others", self.move(install + " --local", status=1))
-        self.assertIn("all nodes: stop HA until the end", self.move(install))
+        lab = proxmox_with_ha(self, 2)
+        install = unpack_package(lab, "quorate") + " --cfsd"
+        self.assertIn("HA would reboot the others", run_move(lab, install + " --local", status=1))
+        self.assertIn("all nodes: stop HA until the end", run_move(lab, install))
         self.back_under_writes(self.go_back_without_a_terminal)
 
     def test_behind_a_firewall_and_with_notifications(self):
-        lab = self.proxmox_with_ha(2)
-        for node in lab.nodes():
-            lab.shell(node, FIREWALL.format(node))
-        self.assertIn("files_disk_wait: 50", self.move(self.unpack("quorate")))
-        for node in lab.nodes():
-            lab.write(node, "/etc/quorate/notify.d/keep", "#!/bin/sh\ncat >>/root/messages\n", "755")
-            self.assertIn("are off", lab.pvecm(node, "notify", "status"))
-            lab.shell(node, "pvecm notify on; pvecm notify test; mkdir /etc/systemd/system/cfsd.service.d")
-            self.assertRegex(lab.pvecm(node, "notify", "status"), "(?s)are on.*notify.d/keep")
+        lab = proxmox_with_ha(self, 2)
+        for node in lab:
+            node.shell(FIREWALL.format(node))
+        self.assertIn("files_disk_wait: 50", run_move(lab, unpack_package(lab, "quorate")))
+        for node in lab:
+            node.write("/etc/quorate/notify.d/keep", "#!/bin/sh\ncat >>/root/messages\n", "755")
+            self.assertIn("are off", node.succeed("pvecm", "notify", "status"))
+            node.shell("pvecm notify on; pvecm notify test; mkdir /etc/systemd/system/cfsd.service.d")
+            self.assertRegex(node.succeed("pvecm", "notify", "status"), "(?s)are on.*notify.d/keep")
         # Its cfsd takes long enough for a message, and its stop fails.
-        lab.write(2, "/etc/systemd/system/cfsd.service.d/slow.conf",
-                  "[Service]\nExecStartPre=sleep 35\nExecStopPost=false\n")
-        self.move("quorate-move to-cfsd")
-        for node in lab.nodes():
-            lab.wait_unit(node, "quorate-notify")
+        lab[2].write("/etc/systemd/system/cfsd.service.d/slow.conf",
+                     "[Service]\nExecStartPre=sleep 35\nExecStopPost=false\n")
+        run_move(lab, "quorate-move to-cfsd")
+        for node in lab:
+            node.wait_unit("quorate-notify")
         # Only .members leads to node2 now.
-        lab.shell(1, 'echo "$(grep -v node2 /etc/hosts)" >/etc/hosts')
-        self.assertIn("node2: included", lab.pvecm(1, "report", "/root/report.tar.gz"))
-        lab.pvecm(1, "rotate-key")
-        self.move("quorate-move back")
-        self.assert_nothing_is_left()
-        for node in lab.nodes():
-            self.assertNotIn("CRITICAL", lab.shell(node, "cat /root/messages"))
-            lab.shell(node, "systemctl is-enabled corosync; test -s " + machines.CONF)
+        lab[1].shell('echo "$(grep -v node2 /etc/hosts)" >/etc/hosts')
+        self.assertIn("node2: included", lab[1].succeed("pvecm", "report", "/root/report.tar.gz"))
+        lab[1].pvecm("rotate-key")
+        run_move(lab, "quorate-move back")
+        assert_nothing_is_left(lab)
+        for node in lab:
+            self.assertNotIn("CRITICAL", node.shell("cat /root/messages"))
+            node.shell("systemctl is-enabled corosync; test -s " + machines.CONF)
 
     def test_ha_first_recovers_the_guest_of_a_dead_node(self):
-        lab = self.proxmox_with_ha(3)
+        lab = proxmox_with_ha(self, 3)
         self.switch_off(3)
-        lab.write(1, "/etc/pve/ha/manager_status", MANAGER % 3)
-        child = lab.background(1, "bash", "-c", self.unpack("quorate") + " --cfsd --without node3 --yes")
+        lab[1].write("/etc/pve/ha/manager_status", MANAGER % 3)
+        child = lab[1].popen("bash", "-c", unpack_package(lab, "quorate") + " --cfsd --without node3 --yes")
         self.assertIn("Waiting until HA has recovered vm:300",
                       next(line for line in child.stdout if re.search("Waiting until|topping HA", line)))
-        self.assert_ha_runs([1, 2])
-        lab.write(1, "/etc/pve/ha/manager_status", MANAGER % 1)
+        assert_ha_runs(lab, [1, 2])
+        lab[1].write("/etc/pve/ha/manager_status", MANAGER % 1)
         self.assertRegex(child.communicate(timeout=600)[0], "(?s)HA has finished.*Stopping HA.*is installed on")
 
     def go_back_without_a_terminal(self):
         lab = self.lab
-        child = lab.background(1, "setsid", "-w", "bash", "-c", "echo $$; exec quorate-move back --yes")
+        child = lab[1].popen("setsid", "-w", "bash", "-c", "echo $$; exec quorate-move back --yes")
         group = child.stdout.readline().strip()
         next(line for line in child.stdout if line.startswith("node2: changing to pmxcfs"))
         child.stdout.close()
-        lab.run(1, "kill", "-HUP", "--", "-" + group)
+        lab[1].run("kill", "-HUP", "--", "-" + group)
         self.assertEqual(child.wait(900), 0)
-        self.assertIn("corosync is installed on", lab.shell(1, "tail -n 1 /var/log/quorate-move.log"))
+        self.assertIn("corosync is installed on", lab[1].shell("tail -n 1 /var/log/quorate-move.log"))
 
     def kill_at_each_step(self, command):
         """Kills the command at each line of progress that it prints for the first time, and repeats it. On node2 the
         step that is under way is killed too, unless that would lock root out."""
         lab, seen = self.lab, set()
         for _ in range(60):
-            child = lab.background(1, "setsid", "-w", "bash", "-c", "echo $$; exec " + command)
+            child = lab[1].popen("setsid", "-w", "bash", "-c", "echo $$; exec " + command)
             group, said, killed = child.stdout.readline().strip(), "", False
             for line in child.stdout:
                 said += line
@@ -143,10 +147,10 @@ class Proxmox(move_cluster.MoveTest):
                     seen.add(line)
                     killed = True
                     if line.startswith("node2: installing"):
-                        wait_for("dpkg", lambda: lab.runs(2, "dpkg"), 30)
-                    lab.run(1, "kill", "-KILL", "--", "-" + group, check=False)
+                        wait_for("dpkg", lambda: lab[2].runs("dpkg"), 30)
+                    lab[1].run("kill", "-KILL", "--", "-" + group, check=False)
                     if line.startswith("node2") and "changing" not in line:
-                        lab.attempt(2, "bash", "-c", "pkill -KILL -s $(pgrep -f '^flock -o /run/quorate-move.step')")
+                        lab[2].attempt("bash", "-c", "pkill -KILL -s $(pgrep -f '^flock -o /run/quorate-move.step')")
             if "QUORATE_SHOW" in os.environ:
                 print(said + "---- killed: %s" % killed, flush=True)
             if child.wait() == 0 or not killed:
@@ -155,238 +159,242 @@ class Proxmox(move_cluster.MoveTest):
         self.fail("no end")
 
     def test_killed_at_each_step_and_a_node_whose_totemd_does_not_start(self):
-        lab = self.proxmox_with_ha(3)
-        install = self.unpack("quorate") + " --cfsd --yes"
-        lab.shell(1, "mkdir " + DROP_IN)
-        lab.write(1, DROP_IN + "/bad.conf", NO_TOTEMD)
-        self.assertRegex(self.move(install, status=1), "(?s)totemd does not start.*node1: putting corosync .* back.*"
+        lab = proxmox_with_ha(self, 3)
+        install = unpack_package(lab, "quorate") + " --cfsd --yes"
+        lab[1].shell("mkdir " + DROP_IN)
+        lab[1].write(DROP_IN + "/bad.conf", NO_TOTEMD)
+        self.assertRegex(run_move(lab, install, status=1),
+                         "(?s)totemd does not start.*node1: putting corosync .* back.*"
                          "Where things stand:\n  node1: corosync .*has quorum.*node1 could not take quorate")
-        self.assertEqual(self.packages(), ["corosync"] * 3)
-        lab.wait_members(lab.nodes(), 1)
-        self.assert_ha_runs()
-        lab.shell(1, "rm -r %s; systemctl daemon-reload" % DROP_IN)
+        self.assertEqual(installed_packages(lab), ["corosync"] * 3)
+        lab.wait_members(lab, 1)
+        assert_ha_runs(lab)
+        lab[1].shell("rm -r %s; systemctl daemon-reload" % DROP_IN)
         kills = self.kill_at_each_step(install)
         back = "$(ls /usr/sbin/quorate-move /var/lib/quorate-move/usr/sbin/* 2>/dev/null | head -n 1) back --yes"
         self.back_under_writes(lambda: harness.record(
             "one_command", "killed", "%d times there, %d times back" % (kills, self.kill_at_each_step(back))))
 
     def test_a_power_cut_in_the_turn_of_the_node_that_runs_the_command(self):
-        lab = self.proxmox_with_ha(3)
-        child = lab.background(1, "bash", "-c", self.unpack() + " --yes")
+        lab = proxmox_with_ha(self, 3)
+        child = lab[1].popen("bash", "-c", unpack_package(lab) + " --yes")
         next(line for line in child.stdout if line.startswith("node1: installing"))
-        wait_for("the removal of corosync", lambda: lab.unit(1, "corosync") != "active", 60)
-        lab.reboot(1, power_cut=True)
-        lab.wait_unit(1, "pve-cluster")
+        wait_for("the removal of corosync", lambda: lab[1].unit("corosync") != "active", 60)
+        lab[1].reboot(power_cut=True)
+        lab[1].wait_unit("pve-cluster")
         # Later releases must read these notes.
-        self.assertEqual(lab.shell(1, "cd /var/lib/quorate-move; grep '' stopped.* unfinished").split("\n"),
-                         ["stopped.corosync:", "stopped.pve-ha-crm:", "stopped.pve-ha-lrm:",
-                          "unfinished:1 3 3 2 1", ""])
-        self.move(self.unpack())
-        self.assertEqual(self.packages(), ["quorate-totemd"] * 3)
-        self.assert_ha_runs()
-        self.assert_nothing_is_left()
+        self.assertEqual(lab[1].shell("cd /var/lib/quorate-move; grep '' stopped.* unfinished").split(
+            "\n"), ["stopped.corosync:", "stopped.pve-ha-crm:", "stopped.pve-ha-lrm:", "unfinished:1 3 3 2 1", ""])
+        run_move(lab, unpack_package(lab))
+        self.assertEqual(installed_packages(lab), ["quorate-totemd"] * 3)
+        assert_ha_runs(lab)
+        assert_nothing_is_left(lab)
 
     def cut_the_power_of_node2(self, command, program, pattern):
         """While dpkg has half of a package. Root's keys are in /etc/pve, so a repeat needs pmxcfs after the boot."""
         lab = self.lab
-        lab.write(2, "/usr/sbin/" + program, HALT % pattern, "755")
-        child = lab.background(1, "bash", "-c", command + " --yes")
-        wait_for("the script on node2", lambda: lab.shell(2, "rm /root/halted 2>/dev/null && echo halted; true"), 300)
-        self.assertIn("half-installed", lab.shell(2, "dpkg-query -W -f='${Status}'"))
-        lab.reboot(2, power_cut=True)
-        lab.wait_unit(2, "pve-cluster")
+        lab[2].write("/usr/sbin/" + program, HALT % pattern, "755")
+        child = lab[1].popen("bash", "-c", command + " --yes")
+        wait_for("the script on node2", lambda: lab[2].shell("rm /root/halted 2>/dev/null && echo halted; true"), 300)
+        self.assertIn("half-installed", lab[2].shell("dpkg-query -W -f='${Status}'"))
+        lab[2].reboot(power_cut=True)
+        lab[2].wait_unit("pve-cluster")
         self.assertIn("connection to node2 was lost", child.communicate(timeout=300)[0])
 
     def assert_pmxcfs_serves_beside(self, package):
-        self.assertEqual((set(self.packages()), set(self.serving())), ({package}, {"pmxcfs"}))
-        self.wait_pmxcfs(self.lab.nodes(), "yes")
-        self.assertEqual(self.lab.shell(2, "dpkg --verify pve-cluster; ls /usr/bin/pmxcfs*").split(),
+        self.assertEqual((set(installed_packages(self.lab)), set(serving(self.lab))), ({package}, {"pmxcfs"}))
+        wait_pmxcfs(self.lab, self.lab.nodes(), "yes")
+        self.assertEqual(self.lab[2].shell("dpkg --verify pve-cluster; ls /usr/bin/pmxcfs*").split(),
                          ["/usr/bin/pmxcfs"] + ["/usr/bin/pmxcfs.distrib"] * (package == "quorate"))
-        self.assert_nothing_is_left()
+        assert_nothing_is_left(self.lab)
 
     def test_a_move_is_repeated_after_power_cuts_in_the_scripts_of_the_packages(self):
-        self.cluster_of_corosync(3, proxmox=(1, 2, 3))
-        install = self.unpack("quorate")
+        lab = cluster_of_corosync(self, 3, proxmox=(1, 2, 3))
+        install = unpack_package(lab, "quorate")
         self.cut_the_power_of_node2(install, "systemctl", "corosync?postrm*")
         for file in "/etc/corosync/corosync.conf", "/usr/bin/pmxcfs", "/usr/bin/pvecm":
             self.cut_the_power_of_node2(install, "dpkg-divert", "quorate?preinst*" + file)
-        self.move(install)
+        run_move(lab, install)
         self.assert_pmxcfs_serves_beside("quorate")
         for file in "/etc/corosync/corosync.conf", "/usr/bin/pvecm", "/usr/bin/pmxcfs":
             self.cut_the_power_of_node2("quorate-move back", "dpkg-divert", "quorate?postrm*" + file)
-        self.move("quorate-move back")
+        run_move(lab, "quorate-move back")
         self.assert_pmxcfs_serves_beside("corosync")
 
     def test_a_move_is_taken_back_after_a_power_cut_in_the_script_of_the_package(self):
-        self.cluster_of_corosync(3, proxmox=(1, 2, 3))
-        self.cut_the_power_of_node2(self.unpack("quorate"), "dpkg-divert", "quorate?preinst*/usr/bin/pvecm")
-        self.move("quorate-move back")
+        lab = cluster_of_corosync(self, 3, proxmox=(1, 2, 3))
+        self.cut_the_power_of_node2(unpack_package(lab, "quorate"), "dpkg-divert", "quorate?preinst*/usr/bin/pvecm")
+        run_move(lab, "quorate-move back")
         self.assert_pmxcfs_serves_beside("corosync")
 
     def test_another_node_fails_during_a_turn_and_a_log_is_full(self):
-        lab = self.proxmox_with_ha(3)
-        lab.shell(1, "ln -s /dev/full /var/log/quorate-move.log")
-        child = lab.background(1, "bash", "-c", self.unpack() + " --yes")
+        lab = proxmox_with_ha(self, 3)
+        lab[1].shell("ln -s /dev/full /var/log/quorate-move.log")
+        child = lab[1].popen("bash", "-c", unpack_package(lab) + " --yes")
         next(line for line in child.stdout if line.startswith("node1: waiting for its vote"))
-        lab.shell(3, "systemctl stop corosync; pkill sshd; systemctl stop ssh")
+        lab[3].shell("systemctl stop corosync; pkill sshd; systemctl stop ssh")
         said = child.communicate(timeout=300)[0]
         self.assertRegex(said, "(?s)node3: does not answer.*node1 has quorate-totemd, but another node")
-        self.assertEqual(self.packages(), ["quorate-totemd", "corosync", "corosync"])
+        self.assertEqual(installed_packages(lab), ["quorate-totemd", "corosync", "corosync"])
         for node in 1, 2:
-            lab.wait_unit(node, "pve-ha-lrm")
+            lab[node].wait_unit("pve-ha-lrm")
         self.assertNotIn("putting", said)
         # Also an interrupted turn that had counted node3 can be finished without it.
-        lab.write(1, "/var/lib/quorate-move/unfinished", "1 3 3 2 1\n")
-        self.move(self.unpack() + " --without node3")
-        self.assertEqual(self.packages(), ["quorate-totemd", "quorate-totemd", "corosync"])
+        lab[1].write("/var/lib/quorate-move/unfinished", "1 3 3 2 1\n")
+        run_move(lab, unpack_package(lab) + " --without node3")
+        self.assertEqual(installed_packages(lab), ["quorate-totemd", "quorate-totemd", "corosync"])
         for node in 1, 2:
-            lab.wait_unit(node, "pve-ha-lrm")
+            lab[node].wait_unit("pve-ha-lrm")
 
     def test_two_nodes_with_a_device_are_upgraded_and_one_upgrade_fails(self):
-        lab = self.proxmox_with_ha(2, device=True)
-        self.assertNotIn("until the end", self.move(self.unpack("quorate") + " --cfsd"))
+        lab = proxmox_with_ha(self, 2, device=True)
+        self.assertNotIn("until the end", run_move(lab, unpack_package(lab, "quorate") + " --cfsd"))
         build = ("rm -rf /tmp/p; dpkg-deb -R /root/quorate.deb /tmp/p\n"
                  "sed -i 's/^Version: .*/&+%s/' /tmp/p/DEBIAN/control; %s; dpkg-deb -Znone -b /tmp/p /tmp/new.deb")
-        versions = [lab.shell(node, "dpkg-query -W quorate") for node in lab.nodes()]
-        lab.shell(2, build % ("bad", "cp /bin/false /tmp/p/usr/sbin/cfsd"))
-        self.assertRegex(self.move("quorate-move install /tmp/new.deb", 2, status=1), "node2: putting quorate .* back")
-        self.assertEqual([lab.shell(node, "dpkg-query -W quorate; dpkg --verify quorate") for node in lab.nodes()],
-                         versions)
-        lab.shell(2, build % ("good", "true"))
-        said = self.move("quorate-move install /tmp/new.deb", 2)
+        versions = [node.shell("dpkg-query -W quorate") for node in lab]
+        lab[2].shell(build % ("bad", "cp /bin/false /tmp/p/usr/sbin/cfsd"))
+        self.assertRegex(run_move(lab, "quorate-move install /tmp/new.deb", 2, status=1),
+                         "node2: putting quorate .* back")
+        self.assertEqual([node.shell("dpkg-query -W quorate; dpkg --verify quorate") for node in lab], versions)
+        lab[2].shell(build % ("good", "true"))
+        said = run_move(lab, "quorate-move install /tmp/new.deb", 2)
         self.assertIn("all nodes: stop HA until the end", said)
         self.assertNotIn("Note: [", said)
-        for node in lab.nodes():
-            self.assertIn("+good", lab.shell(node, "dpkg-query -W quorate; echo x >/etc/pve/new"))
-        self.assert_ha_runs()
-        self.assert_nothing_is_left()
+        for node in lab:
+            self.assertIn("+good", node.shell("dpkg-query -W quorate; echo x >/etc/pve/new"))
+        assert_ha_runs(lab)
+        assert_nothing_is_left(lab)
 
     def switch_off(self, node):
         lab = self.lab
-        lab.shell(node, "systemctl stop " + " ".join(proxmox_packages.SERVICES))
-        lab.shell(node, "systemctl stop pve-cluster corosync ssh")
-        lab.wait_members([other for other in lab.nodes() if other != node], 30)
+        lab[node].shell("systemctl stop " + " ".join(proxmox_packages.SERVICES))
+        lab[node].shell("systemctl stop pve-cluster corosync ssh")
+        lab.wait_members([other for other in lab if other != node], 30)
 
     def move_without_node3(self):
         """Its guest moves to node1, and then it boots."""
-        lab = self.proxmox_with_ha(3)
+        lab = proxmox_with_ha(self, 3)
         self.switch_off(3)
-        install = self.unpack("quorate") + " --cfsd"
-        self.assertIn("add: --without node3", self.move(install, status=1))
-        self.assertIn("--without is for nodes that are off", self.move(install + " --without node2,node3", status=1))
-        self.assertIn("change the cluster's key to lock out node3", self.move(install + " --without node3"))
-        self.assertRegex(lab.pvecm(1, "status"), "Expected votes: +3")
-        lab.shell(1, "mv /etc/pve/%s /etc/pve/%s" % (GUEST % (3, 300), GUEST % (1, 300)))
-        lab.shell(3, "rm /var/log/proxmox-events")
-        lab.reboot(3)
-        harness.wait_text("corosync's log", lambda: lab.log(3), "Unable to decrypt", 60)
+        install = unpack_package(lab, "quorate") + " --cfsd"
+        self.assertIn("add: --without node3", run_move(lab, install, status=1))
+        self.assertIn("--without is for nodes that are off",
+                      run_move(lab, install + " --without node2,node3", status=1))
+        self.assertIn("change the cluster's key to lock out node3", run_move(lab, install + " --without node3"))
+        self.assertRegex(lab[1].succeed("pvecm", "status"), "Expected votes: +3")
+        lab[1].shell("mv /etc/pve/%s /etc/pve/%s" % (GUEST % (3, 300), GUEST % (1, 300)))
+        lab[3].shell("rm /var/log/proxmox-events")
+        lab[3].reboot()
+        harness.wait_text("corosync's log", lambda: lab[3].totemd.log(), "Unable to decrypt", 60)
         lab.wait_members([3], 10, quorate=False)
-        self.assertIn("node3 was off during the move", self.move(install, status=1))
-        self.assertEqual(self.events(3, "started"), [])
+        self.assertIn("node3 was off during the move", run_move(lab, install, status=1))
+        self.assertEqual(proxmox_events(lab[3], "started"), [])
         return lab
 
     def test_a_node_that_was_off_starts_no_guest_and_follows(self):
         lab = self.move_without_node3()
-        said = self.move(self.unpack("quorate", 3) + " --cfsd --local", 3)
+        said = run_move(self.lab, unpack_package(self.lab, "quorate", 3) + " --cfsd --local", 3)
         self.assertIn("missing: %s (the cluster has that id as %s)" % (GUEST % (3, 300), GUEST % (1, 300)), said)
-        lab.wait_members(lab.nodes(), 1)
-        lab.wait_unit(3, "pve-guests", "inactive")
-        self.assertEqual(self.events(3, "started"), [])
-        self.assert_ha_runs()
-        self.assertIn("Restoring the cluster's old key", self.move("quorate-move to-pmxcfs", 3))
-        self.assertEqual({lab.run(node, "cat", machines.KEY) for node in lab.nodes()}, {KEY})
-        self.assert_ha_runs()
+        lab.wait_members(lab, 1)
+        lab[3].wait_unit("pve-guests", "inactive")
+        self.assertEqual(proxmox_events(self.lab[3], "started"), [])
+        assert_ha_runs(self.lab)
+        self.assertIn("Restoring the cluster's old key", run_move(self.lab, "quorate-move to-pmxcfs", 3))
+        self.assertEqual({node.read(machines.KEY) for node in lab}, {KEY})
+        assert_ha_runs(self.lab)
 
     def test_the_way_back_lets_that_node_in_again(self):
         lab = self.move_without_node3()
-        lab.shell(3, "systemctl stop pve-guests")
-        self.move("quorate-move back --without node3")
-        lab.wait_members(lab.nodes(), 30)
-        self.assertEqual({lab.run(node, "cat", machines.KEY) for node in lab.nodes()}, {KEY})
-        self.assert_ha_runs()
+        lab[3].shell("systemctl stop pve-guests")
+        run_move(self.lab, "quorate-move back --without node3")
+        lab.wait_members(lab, 30)
+        self.assertEqual({node.read(machines.KEY) for node in lab}, {KEY})
+        assert_ha_runs(self.lab)
 
     def test_without_a_key_it_warns_of_a_node_that_is_off(self):
-        lab = self.cluster_of_corosync(3, [1, 2, 3], secauth=False)
-        lab.shell(3, "systemctl stop pve-cluster corosync ssh")
+        lab = cluster_of_corosync(self, 3, [1, 2, 3], secauth=False)
+        lab[3].shell("systemctl stop pve-cluster corosync ssh")
         lab.install(nodes=[1, 2])
         lab.wait_members([1, 2], 30)
-        self.assertRegex(self.move("quorate-move to-cfsd --without node3", typed="no\n", status=1),
+        self.assertRegex(run_move(lab, "quorate-move to-cfsd --without node3", typed="no\n", status=1),
                          "(?s)since the cluster uses no key.*onboot guests.*Go on?")
-        self.assertRegex(self.move("script -qec 'quorate-move to-cfsd --local' /dev/null", typed="no\n", status=1),
+        self.assertRegex(run_move(lab, "script -qec 'quorate-move to-cfsd --local' /dev/null", typed="no\n", status=1),
                          "(?s)since --local cannot change the key.*Go on?")
-        self.assertEqual(self.serving([1, 2]), ["pmxcfs"] * 2)
-        self.move("quorate-move to-cfsd --without node3")
+        self.assertEqual(serving(lab, [1, 2]), ["pmxcfs"] * 2)
+        run_move(lab, "quorate-move to-cfsd --without node3")
         lab.wait_writable([1, 2], 1)
 
     def test_a_stock_node_that_has_joined_cfsd_keeps_a_copy_of_its_guest(self):
-        lab = self.cluster_of_corosync(2, [1, 2])
-        lab.shell(2, "systemctl stop pve-cluster corosync")
+        lab = cluster_of_corosync(self, 2, [1, 2])
+        lab[2].shell("systemctl stop pve-cluster corosync")
         lab.install(nodes=[1])
         lab.wait_members([1], 30, quorate=False)
-        lab.shell(1, "quorate-move to-cfsd --local; pvecm expected 1 -yes")
+        lab[1].shell("quorate-move to-cfsd --local; pvecm expected 1 -yes")
         lab.wait_writable([1], 60)
-        lab.succeed(2, "python3", "-", typed=NEW_GUEST)
-        lab.shell(2, "systemctl start pve-cluster")
+        lab[2].succeed("python3", "-", typed=NEW_GUEST)
+        lab[2].shell("systemctl start pve-cluster")
         lab.wait_members([1, 2], 30)
-        self.wait_pmxcfs([2], "yes")
+        wait_pmxcfs(lab, [2], "yes")
         lab.install(nodes=[2])
         lab.wait_members([1, 2], 30)
         lab.wait_writable([1], 60)
-        said = self.move("quorate-move to-cfsd --local", 2)
+        said = run_move(lab, "quorate-move to-cfsd --local", 2)
         self.assertIn("missing: " + GUEST % (2, 222), said)
-        lab.shell(1, "test -e /etc/pve/" + GUEST % (2, 200))
+        lab[1].shell("test -e /etc/pve/" + GUEST % (2, 200))
         saved = re.search(r"saved in (\S+):", said)[1]
-        self.assertEqual(lab.shell(2, "cat %s/%s" % (saved, GUEST % (2, 222))), "onboot: 1\n")
+        self.assertEqual(lab[2].shell("cat %s/%s" % (saved, GUEST % (2, 222))), "onboot: 1\n")
 
     def test_bad_input_and_a_second_run(self):
-        lab = self.cluster_of_corosync(2, [1, 2])
-        install = self.unpack()
+        lab = cluster_of_corosync(self, 2, [1, 2])
+        install = unpack_package(lab)
         program = install.split()[0]
-        lab.shell(1, "head -c 300000 /root/quorate.deb >/root/cut.deb")
+        lab[1].shell("head -c 300000 /root/quorate.deb >/root/cut.deb")
         for words, status, text in (("install", 2, "needs the file"), ("install a b", 2, "one word too many: b"),
                                     ("back --cfsd", 2, "only with install"), ("install 'a b'", 1, "a b: no such file"),
                                     ("install /srv/mirror/fuse.deb", 1, "neither the package quorate"),
                                     ("install /root/cut.deb", 1, "cannot be unpacked"),
                                     ("install /root/quorate-totemd.deb --cfsd", 1, "--cfsd needs the package quorate"),
                                     ("check --without node9", 1, "the other nodes are: node2")):
-            self.assertIn(text, self.move(program + " " + words, status=status))
-        waiting = lab.background(1, "bash", "-c", "echo $$; exec %s < <(sleep 600 2>&-)" % install)
+            self.assertIn(text, run_move(lab, program + " " + words, status=status))
+        waiting = lab[1].popen("bash", "-c", "echo $$; exec %s < <(sleep 600 2>&-)" % install)
         pid = waiting.stdout.readline().strip()
         next(line for line in waiting.stdout if line.startswith("Plan:"))
-        self.assertIn("another quorate-move is at work", self.move(self.unpack(node=2), 2, status=1))
-        lab.run(1, "kill", "-%d" % signal.SIGKILL, pid)
-        lab.shell(2, "mv /srv/mirror/corosync.deb /srv")
-        self.assertRegex(self.move(install, status=1), "(?s)node2: corosync cannot be fetched.*nothing was changed")
-        self.assertEqual(self.packages(), ["corosync"] * 2)
+        self.assertIn("another quorate-move is at work", run_move(lab, unpack_package(lab, node=2), 2, status=1))
+        lab[1].run("kill", "-%d" % signal.SIGKILL, pid)
+        lab[2].shell("mv /srv/mirror/corosync.deb /srv")
+        self.assertRegex(run_move(lab, install, status=1), "(?s)node2: corosync cannot be fetched.*nothing was changed")
+        self.assertEqual(installed_packages(lab), ["corosync"] * 2)
 
 
 @harness.long_only
-class Pacemaker(move_cluster.MoveTest):
+class Pacemaker(ClusterTest):
+    systemd = True
+
     def there_and_back(self):
         lab = self.lab
-        lab.shell(1, "systemd-run -u writer -p StandardOutput=file:/root/written bash -c 'for k in $(seq 9999); do "
+        lab[1].shell("systemd-run -u writer -p StandardOutput=file:/root/written bash -c 'for k in $(seq 9999); do "
                      "! crm_attribute -n written -v $k 2>/dev/null || echo $k; sleep 2; done'")
-        for command, package in (self.unpack(), "quorate-totemd"), ("quorate-move back", "corosync"):
-            said = self.move(command)
-            self.assertEqual(set(self.packages()), {package})
+        for command, package in (unpack_package(lab), "quorate-totemd"), ("quorate-move back", "corosync"):
+            said = run_move(lab, command)
+            self.assertEqual(set(installed_packages(lab)), {package})
             self.assertEqual(said.count("ending Pacemaker's standby"), len(lab.nodes()))
-            status = lab.run(1, "crm_mon", "-1")
-            self.assertIn("Online: [ %s ]" % " ".join("node%d" % node for node in lab.nodes()), status)
+            status = lab[1].run("crm_mon", "-1")
+            self.assertIn("Online: [ %s ]" % " ".join("node%d" % node for node in lab), status)
             self.assertEqual(status.count("Started"), 3, status)
             self.assertNotIn("Failed", status)
-        lab.shell(1, "systemctl stop writer")
-        self.assertGreaterEqual(int(lab.shell(2, "crm_attribute -n written -Gq")),
-                                int(lab.shell(1, "tail -n 1 /root/written")))
-        self.assert_nothing_is_left()
+        lab[1].shell("systemctl stop writer")
+        self.assertGreaterEqual(int(lab[2].shell("crm_attribute -n written -Gq")),
+                                int(lab[1].shell("tail -n 1 /root/written")))
+        assert_nothing_is_left(lab)
 
     def test_three_nodes(self):
-        lab = self.pacemaker(3)
+        lab = pacemaker_cluster(self, 3)
         self.there_and_back()
-        lab.shell(3, "systemctl stop corosync")
-        self.assertIn("Pacemaker would stop all resources", self.move(self.unpack() + " --without node3", status=1))
+        lab[3].shell("systemctl stop corosync")
+        self.assertIn("Pacemaker would stop all resources",
+                      run_move(lab, unpack_package(lab) + " --without node3", status=1))
 
     def test_two_nodes(self):
-        self.pacemaker(2, quorum="two_node: 1")
+        pacemaker_cluster(self, 2, quorum="two_node: 1")
         self.there_and_back()
 
 

@@ -8,7 +8,9 @@ import unittest
 
 import booted_machines
 import harness
+from booted_machines import apt
 from harness import wait_for
+from lab import ClusterTest
 
 STACK = "corosync-qdevice pacemaker pacemaker-cli-utils pcs crmsh"
 PASSWORD = "only-in-this-lab"
@@ -33,13 +35,13 @@ class Steps:
     """node1 and node2 are the cluster. node3 is first a third node, and then the quorum device."""
 
     def said(self, command, node=1):
-        status, out, err = self.lab.attempt(node, "bash", "-ec", command, timeout=600)
+        status, out, err = self.lab[node].attempt("bash", "-ec", command, timeout=600)
         self.assertEqual(status, 0, "%s on node%d:\n%s%s" % (command, node, out, err))
         return out + err
 
     def expect(self, command, pattern, nodes=(1,)):
         def matches():
-            answers.append(self.lab.attempt(node, "bash", "-ec", command))
+            answers.append(self.lab[node].attempt("bash", "-ec", command))
             return answers[-1][0] == 0 and re.search(pattern, answers[-1][1], re.S)
         for node in nodes:
             answers = []
@@ -57,12 +59,12 @@ class Steps:
                     (votes, votes, flags), nodes)
 
     def daemons(self):
-        return [self.lab.unit(node, "corosync", "MainPID") for node in (1, 2)]
+        return [self.lab[node].unit("corosync", "MainPID") for node in (1, 2)]
 
     def install(self):
-        self.lab = self.booted(3, networks=2, offline=booted_machines.OFFLINE + " pcs crmsh")
-        for node in self.lab.nodes():
-            self.lab.install(self.package, [node])
+        lab = self.machines(3, networks=2, offline=booted_machines.OFFLINE + " pcs crmsh")
+        for node in lab:
+            lab.install(self.package, [node])
             self.said("DEBIAN_FRONTEND=noninteractive apt-get install -y " + STACK, node)
             self.said(PREPARE, node)
             self.assertEqual(self.said("dpkg -S /usr/sbin/corosync", node).split(":")[0], self.package)
@@ -83,13 +85,13 @@ class Steps:
         self.said("pcs cluster node add node3 addr=10.99.0.3 --start --wait=300")
         self.expect_online(1, 2, 3)
         self.expect_votes(3, "Quorate", (1, 2, 3))
-        status, _, err = self.lab.attempt(1, "pcs", "cluster", "stop", "node2", "node3")
+        status, _, err = self.lab[1].attempt("pcs", "cluster", "stop", "node2", "node3")
         self.assertEqual(status, 1)
         self.assertIn("will cause a loss of the quorum", err)
         self.said("pcs cluster node remove node3")
         self.expect_online(1, 2)
         self.expect_votes(2, "2Node Quorate WaitForAll")
-        self.assertEqual(self.lab.unit(3, "corosync"), "inactive")
+        self.assertEqual(self.lab[3].unit("corosync"), "inactive")
 
     def expect_links(self, *links):
         rows = "".join(r" +LINK: %d [^\n]* enabled connected[^\n]*\n%s" % (link, self.health) for link in links)
@@ -125,7 +127,7 @@ class Steps:
         self.expect("crm cluster status", r"Name: lab\n.*corosync +active.*nodeid: +2:\s+connected")
         self.expect("crm corosync status quorum", r"Quorate: +Yes")
         self.said("crm cluster stop", 2)
-        self.assertEqual(self.lab.unit(2, "corosync"), "inactive")
+        self.assertEqual(self.lab[2].unit("corosync"), "inactive")
         self.expect("pcs status nodes corosync", r"Online: node1\n Offline: node2")
         self.expect_online(1)
         self.said("crm cluster start", 2)
@@ -149,7 +151,7 @@ class Steps:
 
     def stop_cluster(self):
         self.said("pcs cluster stop --all")
-        self.assertEqual([self.lab.unit(node, "corosync") for node in (1, 2)], ["inactive"] * 2)
+        self.assertEqual([self.lab[node].unit("corosync") for node in (1, 2)], ["inactive"] * 2)
 
     def test_the_life_of_a_cluster(self):
         self.install()
@@ -167,13 +169,15 @@ class Steps:
 
 
 @harness.long_only
-class OnCorosync(Steps, booted_machines.BootedTest):
+class OnCorosync(Steps, ClusterTest):
+    systemd = True
     package = "corosync"
     health = ""
 
 
 @harness.long_only
-class OnTotemd(Steps, booted_machines.BootedTest):
+class OnTotemd(Steps, ClusterTest):
+    systemd = True
     package = "quorate-totemd"
     health = r"( +up since [^\n]*\n)?"  # see "Differences of the tools" in docs/reference/ipc.md
 
@@ -182,9 +186,9 @@ class OnTotemd(Steps, booted_machines.BootedTest):
         self.purge_the_drop_in()
 
     def purge_the_drop_in(self):
-        self.lab.apt(2, "install", "--purge", "corosync")
+        apt(self.lab[2], "install", "--purge", "corosync")
         self.assertEqual(self.said("ls /etc/systemd/system/corosync.service.d", 2), "")
-        self.assertEqual(self.lab.unit(2, "corosync", "NeedDaemonReload"), "no")
+        self.assertEqual(self.lab[2].unit("corosync", "NeedDaemonReload"), "no")
 
     def check_names(self):
         super().check_names()

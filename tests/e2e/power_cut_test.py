@@ -21,7 +21,8 @@ import changes
 import harness
 import health_lab
 import third_vote_lab
-from health_lab import ongoing
+from health_lab import explanation, health_cluster, ongoing, until, wait_healthy
+from lab import ClusterTest
 from machines import CONF, KEY, SHARED_CONF
 from power_cuts import ENABLED, WRITTEN, Power, Recorder
 
@@ -73,9 +74,9 @@ def edited(script):
 
 def without_device(t):
     if t.layout == "pair":
-        t.lab.pvecm(1, "qdevice", "remove")
+        t.lab[1].pvecm("qdevice", "remove")
     else:
-        changes.start_arbiter(t.lab, OUTSIDER)
+        changes.start_arbiter(t.lab[OUTSIDER])
 
 
 def with_device(t):
@@ -84,16 +85,16 @@ def with_device(t):
 
 
 def last_is_off(t):
-    t.lab.shell(1, "mkdir -p /etc/pve/nodes/node%d/lxc; cd $_; echo guest >100.conf" % t.nodes[-1])
-    t.power.cut(t.nodes[-1])
-    t.lab.wait_members(t.nodes[:-1], 90)
+    t.lab[1].shell("mkdir -p /etc/pve/nodes/node%d/lxc; cd $_; echo guest >100.conf" % t.lab.listed[-1])
+    t.power.cut(t.lab.listed[-1])
+    t.lab.wait_members(t.lab.listed[:-1], 90)
     t.lab.wait_writable([1], 90)
 
 
 def last_and_device_are_off(t):
     with_device(t)
-    t.power.cut(t.nodes[-1], OUTSIDER)
-    t.lab.wait_members(t.nodes[:-1], 120, quorate=False)
+    t.power.cut(t.lab.listed[-1], OUTSIDER)
+    t.lab.wait_members(t.lab.listed[:-1], 120, quorate=False)
 
 
 def with_machine_3(t):
@@ -105,7 +106,7 @@ def with_machine_3(t):
 def dead_node_is_removed(t):
     last_is_off(t)
     t.run_on(1, "pvecm delnode node2 -purge")
-    t.nodes.remove(2)
+    t.lab.listed.remove(2)
     t.machines_used.remove(2)
     with_machine_3(t)
 
@@ -113,9 +114,9 @@ def dead_node_is_removed(t):
 def device_is_paused(t):
     with_machine_3(t)
     t.run_on(3, "pvecm " + ADD_THIRD)
-    t.nodes.append(3)
-    for node in t.nodes:  # as pvecm does to the unit
-        t.lab.shell(node, "rm -f " + ENABLED)
+    t.lab.listed.append(t.lab[3])
+    for node in t.lab.listed:  # as pvecm does to the unit
+        node.shell("rm -f " + ENABLED)
 
 
 def device_was_not_resumed(t):
@@ -123,7 +124,7 @@ def device_was_not_resumed(t):
     t.power.cut(3, OUTSIDER)
     t.lab.wait_members([1, 2], 90)
     t.run_on(1, "pvecm delnode node3 -purge")
-    t.nodes.remove(3)
+    t.lab.listed.remove(3)
     t.machines_used.remove(3)
     t.power.boot(OUTSIDER)
     harness.wait_for("qnetd", lambda: t.power.have_booted([OUTSIDER]), 60)
@@ -132,43 +133,43 @@ def device_was_not_resumed(t):
 def device_was_not_paused(t):
     third_vote_lab.list_as_the_web_interface_does(t.lab, 3, 1)
     t.machines_used.insert(-1, 3)
-    t.nodes.append(3)
+    t.lab.listed.append(t.lab[3])
     t.power.boot(3)
-    t.lab.wait_writable(t.nodes, 90)
-    t.lab.pvecm(3, "updatecerts")
+    t.lab.wait_writable(t.lab.listed, 90)
+    t.lab[3].pvecm("updatecerts")
 
 
 def others_are_off(t):
-    t.power.cut(*t.nodes[1:])
+    t.power.cut(*t.lab.listed[1:])
     t.lab.wait_members([1], 90, quorate=False)
 
 
 def no_cluster(t):
-    t.lab.shell(1, "pvecm leave -yes; rm -r /etc/pve/nodes/node1")
+    t.lab[1].shell("pvecm leave -yes; rm -r /etc/pve/nodes/node1")
 
 
 def split(t):
     """node3 writes under an override, and so does the rest."""
-    t.lab.lab("partition", "1,2", "3")
+    t.lab.partition([1, 2], [3])
     t.lab.wait_members([3], 90, quorate=False)
-    t.lab.shell(3, "pvecm expected 1 -yes; pvecm wait-quorum; cd /etc/pve; for f in a b c; do echo $f >$f; done")
-    t.lab.shell(1, "pvecm wait-quorum; echo x >/etc/pve/x")
+    t.lab[3].shell("pvecm expected 1 -yes; pvecm wait-quorum; cd /etc/pve; for f in a b c; do echo $f >$f; done")
+    t.lab[1].shell("pvecm wait-quorum; echo x >/etc/pve/x")
 
 
 def saved_changes(t):
     split(t)
-    t.lab.lab("heal")
-    t.until("saved changes", 1, lambda: "conflict restore" in t.text(1), 90)
+    t.lab.heal()
+    until(t.lab[1], "saved changes", lambda: "conflict restore" in explanation(t.lab[1]), 90)
 
 
 def conflict(t):
-    t.lab.shell(1, edited("/files_follow_quorum/s/yes/no/") + "; pvecm config apply /run/new.conf")
-    t.lab.lab("partition", "1", "2", "3")
+    t.lab[1].shell(edited("/files_follow_quorum/s/yes/no/") + "; pvecm config apply /run/new.conf")
+    t.lab.partition([1], [2], [3])
     for node in 1, 3:
         t.lab.wait_members([node], 90, quorate=False)
-        t.lab.shell(node, "pvecm expected 1 -yes; pvecm wait-quorum; hostname >/etc/pve/side")
-    t.lab.lab("heal")
-    t.until("a conflict", 1, lambda: t.lab.files_status(1).get("obstacle") == "conflict", 90)
+        t.lab[node].shell("pvecm expected 1 -yes; pvecm wait-quorum; hostname >/etc/pve/side")
+    t.lab.heal()
+    until(t.lab[1], "a conflict", lambda: t.lab[1].status().get("obstacle") == "conflict", 90)
 
 
 FILES = "mkdir /etc/pve/d; cd /etc/pve/d; for f in a b c; do echo $f >$f; done; "
@@ -258,7 +259,7 @@ class Table(unittest.TestCase):
         self.assertCountEqual(commands, [*{name_of(row.command) for row in ROWS.values()}, *HARMLESS, *CUT_ELSEWHERE])
 
 
-class PowerCuts(health_lab.HealthTest):
+class PowerCuts(ClusterTest):
     first_disks = {}  # by layout, since certificates take long to make
 
     def show_logs(self, cluster):
@@ -270,35 +271,35 @@ class PowerCuts(health_lab.HealthTest):
             print(self.story[-1], flush=True)
 
     def add_device(self):
-        changes.start_arbiter(self.lab, OUTSIDER)
+        changes.start_arbiter(self.lab[OUTSIDER])
         self.run_on(1, self.fill("pvecm qdevice setup 10.99.0.4{force}"))
 
     def build(self):
         count = len(LAYOUTS[self.layout])
-        lab = self.start(count, OUTSIDER - count, 3, PROXMOX, daemons=())
+        lab = health_cluster(self, count, OUTSIDER - count, 3, PROXMOX, daemons=())
         changes.install_device_programs(lab)
-        for machine in lab.nodes():  # with room for the history of files
-            lab.run(machine, "mount", "-o", "remount,size=256m", changes.DISK)
+        for machine in lab:  # with room for the history of files
+            machine.run("mount", "-o", "remount,size=256m", changes.DISK)
         self.power = Power(lab)
-        self.machines_used = [*self.nodes, OUTSIDER]
+        self.machines_used = [*lab.listed, OUTSIDER]
         self.power.load(self.first_disks.get(self.layout) or self.power.disks())
         self.power.boot(*self.machines_used)
-        lab.wait_writable(self.nodes, 90)
+        lab.wait_writable(lab.listed, 90)
         if self.layout not in self.first_disks:
-            for node in self.nodes:
-                lab.pvecm(node, "updatecerts")
-            lab.shell(1, "mkdir " + WRITTEN)
+            for node in lab.listed:
+                node.pvecm("updatecerts")
+            lab[1].shell("mkdir " + WRITTEN)
             if self.layout == "pair":
                 self.add_device()
-        self.wait_healthy()
+        wait_healthy(lab)
         self.first_disks.setdefault(self.layout, self.power.disks())
 
     def fill(self, text):
-        return text.format(last=self.nodes[-1], force=" -force" * (self.layout == "three"),
-                           addresses=" ".join("node%d=10.99.2.%d" % (node, node) for node in self.nodes))
+        return text.format(last=self.lab.listed[-1], force=" -force" * (self.layout == "three"),
+                           addresses=" ".join("node%d=10.99.2.%d" % (node, node) for node in self.lab.listed))
 
     def run_on(self, node, command, excuse="^$"):
-        status, out, err = self.lab.attempt(node, "bash", "-ec", command, typed="yes\n", timeout=600)
+        status, out, err = self.lab[node].attempt("bash", "-ec", command, typed="yes\n", timeout=600)
         self.tell("node%d# %s: exit %d%s" % (node, command, status, "\n" + out + err if status else ""))
         self.assertTrue(status == 0 or excuse != "^$" and re.search(excuse, err), "%s has failed" % command)
         for advised in re.search(excuse, err).groups() if status else ():
@@ -319,7 +320,7 @@ class PowerCuts(health_lab.HealthTest):
             state.get("writable") and state["synced"] == nodes and not state["override"] for state in states)
 
     def problems(self, node):
-        out = self.lab.attempt(node, "pvecm", "explain", "-json", "-last", "0")[1]
+        out = self.lab[node].attempt("pvecm", "explain", "-json", "-last", "0")[1]
         return [finding for finding in ongoing(json.loads(out))
                 if finding["cause"] not in health_lab.OF_THE_MACHINE | set(self.row.stays)] if out else []
 
@@ -364,7 +365,7 @@ class PowerCuts(health_lab.HealthTest):
         self.tell(what)
 
     def boot_apart(self, sides):
-        self.lab.lab("partition", *(",".join(map(str, side)) for side in sides))
+        self.lab.partition(*sides)
         self.power.boot(*self.machines_used)
         for node in sum(sides, []):
             harness.wait_for("cfsd on node%d" % node, lambda: self.power.read(node, "/etc/pve/.status"), 60)
@@ -376,17 +377,18 @@ class PowerCuts(health_lab.HealthTest):
         if "-offline" in self.command:
             self.assertIn("unfinished_apply", [finding["cause"] for finding in self.problems(1)])
         self.tell("apart as %s, %s had quorum" % (sides, sorted(quorate)))
-        self.lab.lab("heal")
+        self.lab.heal()
 
     def boot_only(self, nodes, cut):
         self.power.load(cut.disks)
         self.power.boot(*nodes, OUTSIDER)
         for node in nodes:
-            self.until("writable files", node, lambda: self.power.read_json(node, "/etc/pve/.status").get("writable"))
+            until(self.lab[node],
+                  "writable files", lambda: self.power.read_json(node, "/etc/pve/.status").get("writable"))
         self.tell("%s worked without the others" % (nodes,))
 
-    def boot(self, cut):
-        self.lab.lab("heal")
+    def boot_from(self, cut):
+        self.lab.heal()
         self.booted, self.story, self.advised = harness.now(), [], False
         if self.row.works:
             self.boot_only(self.row.works, cut)
@@ -399,7 +401,7 @@ class PowerCuts(health_lab.HealthTest):
             self.boot_apart(list(sides.values()))
         elif self.row.alone:
             self.power.boot(1)
-            self.until("cfsd", 1, lambda: self.lab.files_status(1).get("obstacle") == "no-quorum")
+            until(self.lab[1], "cfsd", lambda: self.lab[1].status().get("obstacle") == "no-quorum")
             self.run_on(1, "pvecm %s; echo x >/etc/pve/mark" % self.command, self.row.done)
             self.power.boot(*self.machines_used[1:])
         else:
@@ -412,19 +414,19 @@ class PowerCuts(health_lab.HealthTest):
 
     def recover(self, cut):
         row = self.row
-        before = set(self.nodes)
+        before = set(self.lab.listed)
         after = before - set(map(int, self.fill(row.goes))) | set(map(int, row.joins))
         involved = sorted(after if row.dead else before | after)
-        self.boot(cut)
+        self.boot_from(cut)
         if CONF in cut.disks[1]:
             self.obey("one cluster", lambda: self.one_cluster(before & after, before | after), involved)
             self.assert_files(before & after, cut.acknowledged)
         else:
-            self.obey("a mount", lambda: all(map(self.lab.files_status, before)), [])
+            self.obey("a mount", lambda: all(self.lab[node].status() for node in before), [])
         # The nodes have quorum before the device votes, and until then a join or a sleep is rightly refused.
         if row.joins or name_of(self.command) == "sleep":
             self.obey("the vote of a device that starts at boot", lambda: not any(
-                self.lab.attempt(node, "bash", "-ec", ENABLED_DEVICE_VOTES)[0] for node in before), [])
+                self.lab[node].attempt("bash", "-ec", ENABLED_DEVICE_VOTES)[0] for node in before), [])
         if row.repeat and cut.after != "the end":
             self.run_on(self.node, "pvecm " + self.command, row.done)
         if name_of(self.command) == "sleep":  # which must not undo the command
@@ -432,10 +434,10 @@ class PowerCuts(health_lab.HealthTest):
         self.obey("the new cluster", lambda: self.one_cluster(after, after), involved)
         if cut.after != "the end" or name_of(self.command) != "sleep":  # a boot ends a sleep
             self.obey("the command's effect", lambda: not any(
-                self.lab.attempt(node, "bash", "-ec", self.fill(row.effect))[0] for node in after), involved)
+                self.lab[node].attempt("bash", "-ec", self.fill(row.effect))[0] for node in after), involved)
         self.obey("no problem", lambda: not any(map(self.problems, after)), sorted(after))
         self.assert_files(after, cut.acknowledged)
-        self.lab.shell(1, "echo x >/etc/pve/mark")
+        self.lab[1].shell("echo x >/etc/pve/mark")
         for machine in involved:
             for program in "totemd", "cfsd":
                 self.assertNotRegex(self.log(machine, program), "(?i)broken invariant: |Malformed frame")
@@ -446,7 +448,7 @@ class PowerCuts(health_lab.HealthTest):
     def evidence(self):
         text = "\n".join(self.story)
         for machine in filter(lambda each: each != OUTSIDER or str(each) in self.row.joins, self.machines_used):
-            text += "\n==== node%d\n%s%s" % (machine, self.power.read(machine, CONF), self.text(machine))
+            text += "\n==== node%d\n%s%s" % (machine, self.power.read(machine, CONF), explanation(self.lab[machine]))
             for name in "totemd", "cfsd", "wake":
                 text += "---- %s\n%s" % (name, self.log(machine, name)[-3000:])
         return text
@@ -459,7 +461,7 @@ class PowerCuts(health_lab.HealthTest):
         if callable(row.prepare):
             row.prepare(self)
         else:
-            self.lab.shell(1, self.fill(row.prepare))
+            self.lab[1].shell(self.fill(row.prepare))
         if row.dead:
             self.machines_used.remove(int(self.fill(row.goes)))
         cuts = Recorder(self.power, 1).record(self.node, "pvecm " + self.command)

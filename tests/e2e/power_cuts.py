@@ -15,7 +15,8 @@ from collections.abc import Iterable
 from typing import Any
 
 import harness
-from machines import CONF, TOOLS, Machines
+from lab import Cluster
+from machines import CONF, TOOLS
 
 FOLDERS = ("/etc/corosync", "/var/lib/corosync", "/var/lib/pve-cluster")
 WRITTEN = "/etc/pve/written"
@@ -73,19 +74,18 @@ class Cut:
 class Power:
     """The power supply of `lab`, whose machines have health_lab's systemctl."""
 
-    def __init__(self, lab: Machines) -> None:
+    def __init__(self, lab: Cluster) -> None:
         self.lab = lab
         self.socket_path = os.path.join(lab.state, "steps")
         self.boots: dict[int, "subprocess.Popen[str]"] = {}
-        self.roots = {}
-        for machine in lab.nodes():
-            with open(os.path.join(lab.state, "node%d.pid" % machine)) as pid:
-                self.roots[machine] = "/proc/%d/root" % int(pid.read())
-            lab.shell(machine, "cd %s; rm totemd cfsd pvecm; touch /run/boot_id; "
-                      "mount --bind /run/boot_id /proc/sys/kernel/random/boot_id" % TOOLS)
-            lab.run(machine, "sed", "-i", "1a touch " + ENABLED, TOOLS + "/corosync-qdevice")
+        self.roots: dict[int, str] = {}
+        for machine in lab:
+            self.roots[machine] = "/proc/%s/root" % lab.holder("node%d" % machine)
+            machine.shell("cd %s; rm totemd cfsd pvecm; touch /run/boot_id; "
+                          "mount --bind /run/boot_id /proc/sys/kernel/random/boot_id" % TOOLS)
+            machine.run("sed", "-i", "1a touch " + ENABLED, TOOLS + "/corosync-qdevice")
             for program in "totemd", "cfsd", "pvecm":
-                lab.write(machine, TOOLS + "/" + program, '#!/bin/sh\nSTEP_SOCKET=%s LD_PRELOAD=%s exec %s "$@"\n' % (
+                machine.write(TOOLS + "/" + program, '#!/bin/sh\nSTEP_SOCKET=%s LD_PRELOAD=%s exec %s "$@"\n' % (
                     self.socket_path, harness.library("stop_at_steps"), os.path.join(harness.BIN, program)), "755")
 
     def read(self, machine: int, path: str) -> str:
@@ -117,7 +117,7 @@ class Power:
         last = None
         for _ in range(1000):
             try:
-                present = {machine: self.disk(machine) for machine in self.lab.nodes()}
+                present = {machine: self.disk(machine) for machine in self.lab}
             except FileNotFoundError:
                 continue
             if present == last:
@@ -129,9 +129,9 @@ class Power:
         """Their disks are empty afterwards."""
         for machine in machines:
             if boot := self.boots.pop(machine, None):
-                self.lab.run(machine, "bash", "-c", "kill -KILL -- -$(</run/boot.pid)", check=False)
+                self.lab[machine].run("bash", "-c", "kill -KILL -- -$(</run/boot.pid)", check=False)
                 self.finish(boot)
-            self.lab.shell(machine, POWER_OFF)
+            self.lab[machine].shell(POWER_OFF)
 
     def finish(self, child: "subprocess.Popen[str]") -> str:
         self.lab.children.remove(child)
@@ -163,8 +163,8 @@ class Power:
 
     def start_group(self, machine: int, name: str, script: str) -> "subprocess.Popen[str]":
         """The script gets a process group, whose id is in /run/NAME.pid."""
-        child = self.lab.background(machine, "setsid", "bash", "-c",
-                                    "echo $$ >/run/%s.pid; echo; exec &>/dev/null; %s" % (name, script))
+        child = self.lab[machine].popen("setsid", "bash", "-c",
+                                        "echo $$ >/run/%s.pid; echo; exec &>/dev/null; %s" % (name, script))
         assert child.stdout
         child.stdout.readline()
         return child
@@ -215,7 +215,7 @@ class Recorder:
     def record(self, node: int, command: str) -> list[Cut]:
         """The last cut comes after the end of the command, which must succeed."""
         power, lab = self.power, self.power.lab
-        lab.shell(self.writer, "rm -f /run/acknowledged")
+        lab[self.writer].shell("rm -f /run/acknowledged")
         writer = power.start_group(self.writer, "writer", WRITER)
         before = self.state(self.copy(""))
         deadline = harness.now() + 600
@@ -223,7 +223,7 @@ class Recorder:
             listener.bind(power.socket_path)
             listener.listen()
             listener.settimeout(0.2)
-            child = lab.background(node, "bash", "-c", command)
+            child = lab[node].popen("bash", "-c", command)
             while child.poll() is None:
                 self.serve(listener)
                 assert harness.now() < deadline, "%s does not end" % command
@@ -235,6 +235,6 @@ class Recorder:
                 assert harness.now() < deadline, "node%d cannot write after %s" % (self.writer, command)
             os.unlink(power.socket_path)
         last = self.copy("the end")
-        lab.shell(self.writer, "kill -KILL -- -$(</run/writer.pid)")
+        lab[self.writer].shell("kill -KILL -- -$(</run/writer.pid)")
         power.finish(writer)
         return [cut for state, cut in self.cuts.items() if state not in (before, self.state(last))] + [last]

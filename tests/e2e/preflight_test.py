@@ -6,17 +6,18 @@ import subprocess
 import unittest
 
 import harness
-import machines
 import timeline
+from corosync_conf import UDPU
+from lab import ClusterTest
 from scripts import DELAY
 
 PEERS = ("10.99.0.2", "10.99.0.3")
 SECOND = "10.99.1.0/24"
 
 
-class Preflight(machines.MachinesTest):
+class Preflight(ClusterTest):
     def setUp(self):
-        self.lab = self.machines(3, networks=2)
+        self.machines(3, UDPU, networks=2)
 
     def delay(self):
         timeline.drop(self.lab, "iifname net1port3 meta l4proto udp")
@@ -27,7 +28,7 @@ class Preflight(machines.MachinesTest):
 
     def preflight(self, *words, status=1):
         """The report, and (cause, from, to) of each problem."""
-        code, out, err = self.lab.attempt(1, "pvecm", "preflight", "--json", *PEERS, *words)
+        code, out, err = self.lab[1].attempt("pvecm", "preflight", "--json", *PEERS, *words)
         self.assertEqual((code, err), (status, ""), out)
         report = json.loads(out)
         self.assertEqual(report["passed"], status == 0)
@@ -35,7 +36,7 @@ class Preflight(machines.MachinesTest):
         return report, {(each["cause"], each["from"][-1] + each["to"][-1]) for each in report["problems"]}
 
     def test_a_clean_network_and_then_five_faults(self):
-        out = self.lab.pvecm(1, "preflight", "10.99.0.1", *PEERS)
+        out = self.lab[1].succeed("pvecm", "preflight", "10.99.0.1", *PEERS)
         self.assertRegex(out, r"(?s)^Network 10.99.0.0/24, UDP port 5405\n.*Network 10.99.1.0/24.*\nPassed: every")
 
         timeline.drop(self.lab, "iifname net1port1 oifname net1port2 udp dport 5405")
@@ -61,9 +62,9 @@ class Preflight(machines.MachinesTest):
 
     @harness.long_only
     def test_a_stateful_firewall_does_not_hide_a_blocked_port(self):
-        self.lab.shell(2, """nft 'add table ip f; add chain ip f in { type filter hook input priority 0; }
+        self.lab[2].shell("""nft 'add table ip f; add chain ip f in { type filter hook input priority 0; }
             add rule ip f in ct state established accept; add rule ip f in iifname eth1 udp dport 5405 drop'""")
-        code, out, _ = self.lab.attempt(1, "pvecm", "preflight", *PEERS)
+        code, out, _ = self.lab[1].attempt("pvecm", "preflight", *PEERS)
         self.assertEqual(code, 1)
         self.assertIn("Problem on %s: UDP port 5405 is blocked from node1 to node2; the other direction" % SECOND, out)
 
@@ -88,34 +89,34 @@ class Preflight(machines.MachinesTest):
 
     @harness.long_only
     def test_ipv6_and_the_progress_bar(self):
-        out = self.lab.succeed(1, "python3", "-c", "import pty, sys; pty.spawn(sys.argv[1:])",
-                               "pvecm", "preflight", *PEERS, "--network", "fd99:1::/64")
+        out = self.lab[1].succeed("python3", "-c", "import pty, sys; pty.spawn(sys.argv[1:])",
+                                  "pvecm", "preflight", *PEERS, "--network", "fd99:1::/64")
         self.assertRegex(out, r"(?s)Testing \[#+-+\] 50 %.*Network fd99:1::/64.*Passed: every")
 
     @harness.long_only
     def test_beside_a_running_cluster(self):
-        self.lab.transport, self.lab.secauth = "udp", True
+        self.lab.settings.transport, self.lab.settings.secauth = "udp", True
         for node in (1, 2, 3):
-            harness.Cluster.write_files(self.lab, node)
-            self.lab.start_daemons(node, ["totemd"])
+            self.lab[node].configure()
+            self.lab[node].totemd.start()
         self.lab.wait_members([1, 2, 3], 15)
-        before = [len(self.lab.log(node)) for node in (1, 2, 3)]
+        before = [len(self.lab[node].totemd.log()) for node in (1, 2, 3)]
         retransmissions = self.retransmissions()
-        out = self.lab.pvecm(1, "preflight", *PEERS)
+        out = self.lab[1].succeed("pvecm", "preflight", *PEERS)
         self.assertIn("Port 5405 is in use on node2, so port 5406 was tested there.", out)
         for node, seen in enumerate(before, 1):
-            self.assertNotRegex(self.lab.log(node)[seen:], r"membership|[Ff]rame|Token")
+            self.assertNotRegex(self.lab[node].totemd.log()[seen:], r"membership|[Ff]rame|Token")
         self.assertEqual(self.retransmissions(), retransmissions)
 
     def retransmissions(self):
         """The log has those of the ring's formation only a second later."""
-        return [int(self.lab.succeed(node, "totemctl", "cmap", "-m", "stats", "-g", "stats.srp.mcast_retx").split()[-1])
+        return [int(self.lab[node].succeed("totemctl", "cmap", "-m", "stats", "-g", "stats.srp.mcast_retx").split()[-1])
                 for node in (1, 2, 3)]
 
     @harness.long_only
     def test_knet_works_with_any_mtu_and_the_real_one_is_shown(self):
-        self.lab.transport = "knet"
-        harness.Cluster.write_files(self.lab, 1)
+        self.lab.settings.transport = "knet"
+        self.lab[1].configure()
         timeline.drop(self.lab, "iifname net1port2 oifname net1port3 ip length gt 1400")
         report, problems = self.preflight(status=0)
         self.assertEqual(problems, set())
@@ -127,7 +128,7 @@ class Preflight(machines.MachinesTest):
                              ([PEERS[0], "--network", "10.99.1.0"], "is not a subnet such as"),
                              ([PEERS[0], "--network", "10.98.0.0/16"], "node1 has no address in 10.98.0.0/16"),
                              ([], "not enough arguments")):
-            code, out, err = self.lab.attempt(1, "pvecm", "preflight", *words)
+            code, out, err = self.lab[1].attempt("pvecm", "preflight", *words)
             self.assertEqual((code, out), (255, ""))
             self.assertIn(error, err)
 

@@ -9,7 +9,9 @@ import time
 import unittest
 
 import harness
+from corosync_conf import UDPU
 from harness import wait_for
+from lab import ClusterTest
 from scripts import NOTIFIED
 
 TOTEMD = os.path.join(harness.BIN, "totemd")
@@ -30,20 +32,15 @@ time.sleep(1000)
 """
 
 
-class Process(harness.LabTest):
-    def machine(self, **options):
-        return self.cluster([harness.OURS], **options)
-
+class Process(ClusterTest):
     def status(self, cluster, *words):
         """Exit status and output of a totemd that should end by itself."""
-        done = cluster.lab("run", "1", TOTEMD, *words, check=False, timeout=20, text=True,
-                           stdout=harness.subprocess.PIPE, stderr=harness.subprocess.STDOUT)
-        return done.returncode, done.stdout
+        return cluster[1].outcome(TOTEMD, *words, timeout=20)
 
     def change(self, cluster, old, new):
         text = cluster.conf()
         self.assertIn(old, text)
-        cluster.write(1, CONF, text.replace(old, new, 1))
+        cluster[1].write(CONF, text.replace(old, new, 1))
 
     def refused(self, cluster, status, text, *words):
         got, output = self.status(cluster, *(words or ["-f"]))
@@ -53,13 +50,13 @@ class Process(harness.LabTest):
             self.assertRegex(output, r"exiting with status %d at " % status)
 
     def hold(self, cluster, *words):
-        child = cluster.popen(1, sys.executable, "-c", HOLD, *words)
+        child = cluster[1].popen(sys.executable, "-c", HOLD, *words)
         return child.stdout.readline().strip()  # the holder's pid
 
 
 class ExitStatus(Process):
     def test_of_the_command_line(self):
-        cluster = self.machine()
+        cluster = self.configured(1, UDPU)
         self.refused(cluster, 1, "usage:", "--nonsense")
         self.refused(cluster, 0, "usage:", "-h")
         self.refused(cluster, 0, "Corosync Cluster Engine, version", "-v")
@@ -67,7 +64,7 @@ class ExitStatus(Process):
         self.refused(cluster, 0, "", "-t")
 
     def test_of_the_configuration(self):
-        cluster = self.machine(secauth=True)
+        cluster = self.configured(1, UDPU, secauth=True)
         for old, new, status, text in (
                 ("token: 1000", "token: abc", 8, "expected to be integer"),
                 ("token: 1000", "token: 10", 8, "may not be less than"),
@@ -82,34 +79,33 @@ class ExitStatus(Process):
             self.change(cluster, old, new)
             self.refused(cluster, status, text)
             self.refused(cluster, status, text, "-t")
-        cluster.run(1, "rm", CONF)
+        cluster[1].run("rm", CONF)
         self.refused(cluster, 8, "Can't read file " + CONF)
-        cluster.run(1, "mkfifo", CONF)
+        cluster[1].run("mkfifo", CONF)
         self.refused(cluster, 8, "Can't read file %s: not a regular file" % CONF, "-t")
 
     def test_of_the_host(self):
-        cluster = self.machine(secauth=True)
-        cluster.run(1, "truncate", "-s", "10", "/etc/corosync/authkey")
+        cluster = self.configured(1, UDPU, secauth=True)
+        cluster[1].run("truncate", "-s", "10", "/etc/corosync/authkey")
         self.refused(cluster, 8, "/etc/corosync/authkey")
         self.refused(cluster, 8, "/etc/corosync/authkey", "-t")
-        cluster.run(1, "rm", "/etc/corosync/authkey")
+        cluster[1].run("rm", "/etc/corosync/authkey")
         self.refused(cluster, 8, "/etc/corosync/authkey")
         self.refused(cluster, 8, "/etc/corosync/authkey", "-t")
-        cluster.write_files(1)
-        cluster.run(1, "mkdir", "/var/lib/corosync/ringid_1")
+        cluster[1].configure()
+        cluster[1].run("mkdir", "/var/lib/corosync/ringid_1")
         self.refused(cluster, 21, "ringid_1")
-        cluster.run(1, "rmdir", "/var/lib/corosync/ringid_1")
+        cluster[1].run("rmdir", "/var/lib/corosync/ringid_1")
         for status, text, what in ((15, "port 5405", ("udp", "10.99.0.1")),
                                    (13, "Can't listen on the IPC socket cmap", ("unix", "cmap"))):
             holder = self.hold(cluster, *what)
             self.refused(cluster, status, text)
-            cluster.run(1, "kill", "-9", holder)
-            wait_for("the end of the holder", lambda h=holder: h not in cluster.run(
-                1, "ls", "/proc").split(), 5)
-        cluster.run(1, "mkdir", "/run/corosync.pid")
+            cluster[1].run("kill", "-9", holder)
+            wait_for("the end of the holder", lambda h=holder: h not in cluster[1].run("ls", "/proc").split(), 5)
+        cluster[1].run("mkdir", "/run/corosync.pid")
         self.refused(cluster, 17, "couldn't open lock file")
-        cluster.run(1, "rmdir", "/run/corosync.pid")
-        cluster.start()
+        cluster[1].run("rmdir", "/run/corosync.pid")
+        cluster.start_ring()
         cluster.wait_members((1,), 10)
         self.refused(cluster, 18, "Another Corosync instance is already running")
 
@@ -127,18 +123,18 @@ while True:
 
 class FailedStart(Process):
     def test_a_group_with_many_members_is_found(self):
-        cluster = self.machine()
+        cluster = self.configured(1, UDPU)
         members = ",".join("member%03d" % n for n in range(700))
-        cluster.run(1, "sh", "-c", "echo 'haclient:x:4711:%s' >>/etc/group" % members)
-        cluster.write(1, CONF, cluster.conf() + "uidgid {\n  gid: haclient\n}\n")
+        cluster[1].run("sh", "-c", "echo 'haclient:x:4711:%s' >>/etc/group" % members)
+        cluster[1].write(CONF, cluster.conf() + "uidgid {\n  gid: haclient\n}\n")
         self.refused(cluster, 0, "", "-t")
 
     def test_is_told_to_syslog(self):
         """Also before the configuration has said where to: a service's stderr leads nowhere."""
-        cluster = self.machine(secauth=True)
-        cluster.run(1, "sh", "-c", "mkdir /run/dev && cp -a /dev/null /dev/zero /dev/random "
-                    "/dev/urandom /run/dev && mount --bind /run/dev /dev")
-        heard = cluster.popen(1, sys.executable, "-c", SYSLOG)
+        cluster = self.configured(1, UDPU, secauth=True)
+        cluster[1].run("sh", "-c", "mkdir /run/dev && cp -a /dev/null /dev/zero /dev/random "
+                       "/dev/urandom /run/dev && mount --bind /run/dev /dev")
+        heard = cluster[1].popen(sys.executable, "-c", SYSLOG)
         self.assertEqual(heard.stdout.readline().strip(), "listening")
         self.change(cluster, "token: 1000", "token: abc")
         self.refused(cluster, 8, "expected to be integer", "-t")  # asked by hand: not for the log
@@ -153,26 +149,25 @@ class FailedStart(Process):
 class Background(Process):
     def test_start_and_end(self):
         """The command returns when the daemon serves; its status is that of the start."""
-        cluster = self.machine()
-        cluster.run(1, TOTEMD)
-        pid = int(cluster.run(1, "cat", "/run/corosync.pid"))
-        self.assertEqual(cluster.pid(1), pid)
-        fields = cluster.run(1, "ps", "-o", "sid=,tty=,ppid=", "-p", str(pid)).split()
+        cluster = self.configured(1, UDPU)
+        cluster[1].run(TOTEMD)
+        pid = int(cluster[1].read("/run/corosync.pid"))
+        self.assertEqual(cluster[1].totemd.pid(), pid)
+        fields = cluster[1].run("ps", "-o", "sid=,tty=,ppid=", "-p", str(pid)).split()
         self.assertEqual(fields, [str(pid), "?", "1"])
         for stream in "012":
-            self.assertEqual(cluster.run(1, "readlink", "/proc/%d/fd/%s" % (pid, stream)).strip(),
-                             "/dev/null")
+            self.assertEqual(cluster[1].run("readlink", "/proc/%d/fd/%s" % (pid, stream)).strip(), "/dev/null")
         cluster.wait_members((1,), 10)
         self.assertEqual(self.status(cluster)[0], 18)
-        cluster.stop(1)
-        self.assertEqual(cluster.run(1, "ls", "/run").count("corosync.pid"), 0)
+        cluster[1].totemd.stop()
+        self.assertEqual(cluster[1].run("ls", "/run").count("corosync.pid"), 0)
         # By whoever has closed its own streams: the pid file keeps its lock.
-        cluster.run(1, "sh", "-c", TOTEMD + " <&- >&- 2>&-")
+        cluster[1].run("sh", "-c", TOTEMD + " <&- >&- 2>&-")
         cluster.wait_members((1,), 10)
         self.assertEqual(self.status(cluster)[0], 18)
 
     def test_a_start_that_fails_is_seen(self):
-        cluster = self.machine()
+        cluster = self.configured(1, UDPU)
         self.hold(cluster, "udp", "10.99.0.1")
         status, output = self.status(cluster)
         self.assertEqual(status, 15)
@@ -180,13 +175,13 @@ class Background(Process):
 
     def test_systemd_is_told(self):
         """READY when clients are served, STOPPING at the end."""
-        cluster = self.machine()
-        listener = cluster.popen(1, sys.executable, "-c", NOTIFIED)
+        cluster = self.configured(1, UDPU)
+        listener = cluster[1].popen(sys.executable, "-c", NOTIFIED)
         self.assertEqual(listener.stdout.readline(), "listening\n")
-        daemon = cluster.popen(1, "env", "NOTIFY_SOCKET=/run/notify", TOTEMD, "-f")
+        daemon = cluster[1].popen("env", "NOTIFY_SOCKET=/run/notify", TOTEMD, "-f")
         self.assertEqual(listener.stdout.readline(), "READY=1\n")
-        self.assertIsNotNone(cluster.members(1))
-        cluster.signal(1, signal.SIGTERM)
+        self.assertIsNotNone(cluster[1].members())
+        cluster[1].totemd.signal(signal.SIGTERM)
         self.assertEqual(listener.stdout.readline(), "STOPPING=1\n")
         daemon.communicate(timeout=10)
         self.assertEqual(daemon.returncode, 0)
@@ -194,33 +189,31 @@ class Background(Process):
 
 class Signals(Process):
     def test_hangup_follows_a_rotated_log(self):
-        cluster = self.machine()
+        cluster = self.configured(1, UDPU)
         self.change(cluster, "to_stderr: yes", "to_stderr: no\n  to_logfile: yes\n  logfile: /run/log")
-        cluster.start()
+        cluster.start_ring()
         cluster.wait_members((1,), 10)
-        cluster.run(1, "mv", "/run/log", "/run/log.1")
-        cluster.signal(1, signal.SIGHUP)
-        wait_for("a new log", lambda: "Log files opened anew" in
-                 cluster.run(1, "cat", "/run/log", check=False), 5)
-        self.assertIn("ready to provide service",
-                      cluster.run(1, "cat", "/run/log.1"))
+        cluster[1].run("mv", "/run/log", "/run/log.1")
+        cluster[1].totemd.signal(signal.SIGHUP)
+        wait_for("a new log", lambda: "Log files opened anew" in cluster[1].read("/run/log", check=False), 5)
+        self.assertIn("ready to provide service", cluster[1].read("/run/log.1"))
 
     def test_usr2_shows_the_state(self):
-        cluster = self.machine()
-        cluster.start()
+        cluster = self.configured(1, UDPU)
+        cluster.start_ring()
         cluster.wait_members((1,), 10)
-        cluster.signal(1, signal.SIGUSR2)
-        wait_for("the state", lambda: re.search(r"state 0 ring 1\.\w+ ", cluster.log(1)), 5)
-        wait_for("what the ring did", lambda: "s ago: installed peer " in cluster.log(1), 5)
-        self.assertRegex(cluster.log(1), r"\[MAIN  \] (memory is locked|Could not \w+ )")
-        self.assertIsNotNone(cluster.pid(1))
+        cluster[1].totemd.signal(signal.SIGUSR2)
+        wait_for("the state", lambda: re.search(r"state 0 ring 1\.\w+ ", cluster[1].totemd.log()), 5)
+        wait_for("what the ring did", lambda: "s ago: installed peer " in cluster[1].totemd.log(), 5)
+        self.assertRegex(cluster[1].totemd.log(), r"\[MAIN  \] (memory is locked|Could not \w+ )")
+        self.assertIsNotNone(cluster[1].totemd.pid())
 
     def test_each_signal_that_ends_it(self):
         for number in (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT):
-            cluster = self.machine()
-            daemon = cluster.popen(1, TOTEMD, "-f")
+            cluster = self.configured(1, UDPU)
+            daemon = cluster[1].popen(TOTEMD, "-f")
             cluster.wait_members((1,), 10)
-            cluster.signal(1, number)
+            cluster[1].totemd.signal(number)
             output, _ = daemon.communicate(timeout=10)
             self.assertEqual(daemon.returncode, 0)
             self.assertIn("Node was shut down by a signal", output)
@@ -232,51 +225,51 @@ class Settings(Process):
     def test_a_key_that_everybody_can_read(self):
         """Proxmox VE leaves it so on each node that it joins."""
         key = "/etc/corosync/authkey"
-        cluster = self.machine(transport="knet", secauth=True)
-        cluster.run(1, "chmod", "644", key)
+        cluster = self.configured(1, UDPU, transport="knet", secauth=True)
+        cluster[1].run("chmod", "644", key)
         status, said = self.status(cluster, "-t")
         self.assertEqual(status, 0, said)
         self.assertIn("(mode 0644). totemd removes their access when it starts", said)
-        self.assertEqual(cluster.run(1, "stat", "-c", "%a", key), "644\n")
-        cluster.start()
+        self.assertEqual(cluster[1].run("stat", "-c", "%a", key), "644\n")
+        cluster.start_ring()
         cluster.wait_members([1], 10)
-        cluster.wait_log(1, "(mode 0644). Removed their access")
-        self.assertEqual(cluster.run(1, "stat", "-c", "%a", key), "600\n")
+        cluster[1].totemd.wait_log("(mode 0644). Removed their access")
+        self.assertEqual(cluster[1].run("stat", "-c", "%a", key), "600\n")
 
     def test_packets_carry_the_dscp(self):
         for options, field in ({}, "tos:0xb8"), ({"ipv6": True, "transport": "udp"}, "tclass:0xb8"):
-            cluster = self.machine(totem="ip_dscp: ef", **options)
-            cluster.start()
+            cluster = self.configured(1, UDPU, totem="ip_dscp: ef", **options)
+            cluster.start_ring()
             cluster.wait_members([1], 10)
-            sockets = cluster.run(1, "ss", "-Huan", "--tos").splitlines()
+            sockets = cluster[1].run("ss", "-Huan", "--tos").splitlines()
             self.assertEqual({field in line and "class_id:0x6" in line for line in sockets}, {True}, sockets)
             cluster.close()
 
     def test_knet_asks_for_low_delay(self):
-        cluster = self.machine(transport="knet")
-        cluster.start()
+        cluster = self.configured(1, UDPU, transport="knet")
+        cluster.start_ring()
         cluster.wait_members([1], 10)
-        self.assertRegex(cluster.run(1, "ss", "-Huan", "--tos"), "tos:0x10 .*class_id:0x6")
+        self.assertRegex(cluster[1].run("ss", "-Huan", "--tos"), "tos:0x10 .*class_id:0x6")
 
 
 class Clients(Process):
     def test_no_memory_to_share_with_them(self):
         """As in a container with a small /dev/shm: the client hears an error, the log says why."""
-        cluster = self.machine()
-        cluster.start()
+        cluster = self.configured(1, UDPU)
+        cluster.start_ring()
         cluster.wait_members((1,), 10)
         # A new one, because the old one cannot shrink until the last client's buffers are freed.
-        cluster.run(1, "mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", "/dev/shm")
-        self.assertIn("CS_ERR_NO_SPACE", cluster.tool(1, "corosync-cmapctl"))
-        wait_for("the reason", lambda: "/dev/shm has no room" in cluster.log(1), 5)
-        cluster.run(1, "umount", "--lazy", "/dev/shm")
-        self.assertIn("totem.version", cluster.tool(1, "corosync-cmapctl"))
+        cluster[1].run("mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", "/dev/shm")
+        self.assertIn("CS_ERR_NO_SPACE", cluster[1].tool("corosync-cmapctl"))
+        wait_for("the reason", lambda: "/dev/shm has no room" in cluster[1].totemd.log(), 5)
+        cluster[1].run("umount", "--lazy", "/dev/shm")
+        self.assertIn("totem.version", cluster[1].tool("corosync-cmapctl"))
 
 
 class Scheduling(Process):
     def seconds_used(self, cluster):
         """Processor time of the daemon and all its threads."""
-        fields = cluster.run(1, "cat", "/proc/%d/stat" % cluster.pid(1)).rpartition(")")[2].split()
+        fields = cluster[1].read("/proc/%d/stat" % cluster[1].totemd.pid()).rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def share_used(self, cluster):
@@ -285,60 +278,60 @@ class Scheduling(Process):
         return (self.seconds_used(cluster) - before) / (harness.now() - start)
 
     def test_priority_is_the_nice_value_without_real_time(self):
-        cluster = self.machine()
+        cluster = self.configured(1, UDPU)
         for priority, nice in ("-5", -5), ("max", -20), ("min", 19), (None, os.nice(0)):
             line = "\n  priority: " + priority if priority else ""
-            cluster.write(1, CONF, cluster.conf().replace("sched_rr: no", "sched_rr: no" + line))
-            cluster.start()
+            cluster[1].write(CONF, cluster.conf().replace("sched_rr: no", "sched_rr: no" + line))
+            cluster.start_ring()
             cluster.wait_members([1], 30)
-            self.assertEqual(int(cluster.run(1, "ps", "-o", "ni=", str(cluster.pid(1)))), nice)
-            cluster.stop(1)
+            self.assertEqual(int(cluster[1].run("ps", "-o", "ni=", str(cluster[1].totemd.pid()))), nice)
+            cluster[1].totemd.stop()
 
     def test_real_time_priority_is_said_and_leaves_the_processor_to_others(self):
-        cluster = self.machine(realtime=True)
-        cluster.start()
+        cluster = self.configured(1, UDPU, realtime=True)
+        cluster.start_ring()
         cluster.wait_members((1,), 10)
-        cluster.wait_log(1, re.compile(r"running with SCHED_RR priority \d+|"
-                                       r"Could not set SCHED_RR at priority \d+: .*; running with \w+ scheduling"))
+        cluster[1].totemd.wait_log(
+            re.compile(r"running with SCHED_RR priority \d+|"
+                       r"Could not set SCHED_RR at priority \d+: .*; running with \w+ scheduling"))
         self.assertLess(self.share_used(cluster), 0.2)
         cluster.lab("link", "1", "down")
-        wait_for("a look at the network", lambda: "is now down" in cluster.log(1), 10)
+        wait_for("a look at the network", lambda: "is now down" in cluster[1].totemd.log(), 10)
         self.assertLess(self.share_used(cluster), 0.2)
 
 
 class RingNumbers(Process):
     def number(self, cluster):
         """Of the ring that the only node is in."""
-        cluster.start()
+        cluster.start_ring()
         cluster.wait_members([1], 10)
-        ring = cluster.members(1)[1]
-        cluster.kill(1)
+        ring = cluster[1].members()[1]
+        cluster[1].totemd.kill()
         return int(ring.split(".")[1], 16)
 
     def test_no_number_comes_back_with_an_old_file(self):
-        cluster = self.machine()
+        cluster = self.configured(1, UDPU)
         first = self.number(cluster)
         self.assertLess(self.number(cluster) - first, 100, "a restart goes on where it was")
         old = "printf '\\134\\0\\0\\0\\0\\0\\0\\0' >/var/lib/corosync/ringid_1"
-        cluster.run(1, "sh", "-c", old)
+        cluster[1].run("sh", "-c", old)
         second = self.number(cluster)
         self.assertGreater(second, first, "the file is put back while the machine runs")
-        cluster.run(1, "sh", "-c", "rm /run/totemd.ringid_1; " + old)
+        cluster[1].run("sh", "-c", "rm /run/totemd.ringid_1; " + old)
         self.assertGreater(self.number(cluster), second, "the machine has booted since")
 
 
 class OneHost(Process):
     def test_three_daemons_without_namespaces(self):
         """--root keeps files and doors apart, --node says who is who."""
-        cluster = self.machine()
+        cluster = self.configured(1, UDPU)
         for node in (1, 2, 3):
             root = "/run/n%d" % node
-            cluster.run(1, "mkdir", "-p", root + "/etc/corosync", root + "/var/lib/corosync",
-                        root + "/run")
+            cluster[1].run("mkdir", "-p", root + "/etc/corosync", root + "/var/lib/corosync", root + "/run")
             text = re.sub(r"nodelist \{.*?\n\}\n", "nodelist {\n%s}\n" % "".join(
                 "  node {\n    ring0_addr: 127.0.0.%d\n    nodeid: %d\n  }\n" % (n, n)
                 for n in (1, 2, 3)), cluster.conf(), flags=re.S)
-            cluster.write(1, root + CONF, text)
+            cluster[1].write(root + CONF, text)
             cluster.lab("start", "1", "root%d" % node, TOTEMD, "-f", "--root", root, "--node",
                         str(node))
 
@@ -349,27 +342,25 @@ class OneHost(Process):
             wait_for("node %d on the ring of three" % node,
                      lambda n=node: "Members[3]: 1 2 3" in log(n), 10)
             self.assertIn("server name: cmap@:run:n%d" % node, log(node))
-            cluster.run(1, "test", "-s", "/run/n%d/var/lib/corosync/ringid_%d" % (node, node))
-        pid = cluster.run(1, "cat", "/run/n2/run/corosync.pid").strip()
+            cluster[1].run("test", "-s", "/run/n%d/var/lib/corosync/ringid_%d" % (node, node))
+        pid = cluster[1].read("/run/n2/run/corosync.pid").strip()
         before = len(log(1))
-        cluster.run(1, "kill", pid)
+        cluster[1].run("kill", pid)
         wait_for("the leave of node 2", lambda: "Members[2]: 1 3" in log(1)[before:], 5)
-        wait_for("its end", lambda: "corosync.pid" not in cluster.run(1, "ls", "/run/n2/run"), 5)
+        wait_for("its end", lambda: "corosync.pid" not in cluster[1].run("ls", "/run/n2/run"), 5)
 
 
 class IpVersion6(Process):
     def test_udpu_without_ip_version(self):
-        cluster = self.cluster([harness.OURS] * 3, ipv6=True)
-        for node in cluster.nodes():
-            cluster.write(node, CONF, cluster.conf().replace("  ip_version: ipv6\n", ""))
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 10)
-        self.assertIn("ip(fd99::2)", cluster.tool(1, "corosync-cmapctl", "runtime.members."))
+        cluster = self.configured(3, UDPU, ipv6=True)
+        for node in cluster:
+            node.write(CONF, cluster.conf().replace("  ip_version: ipv6\n", ""))
+        cluster.start_ring()
+        cluster.wait_members(cluster, 10)
+        self.assertIn("ip(fd99::2)", cluster[1].tool("corosync-cmapctl", "runtime.members."))
 
     def test_udp_sealed(self):
-        cluster = self.cluster([harness.OURS] * 3, ipv6=True, transport="udp", secauth=True)
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 10)
+        self.ring(3, UDPU, ipv6=True, transport="udp", secauth=True, seconds=10)
 
 
 if __name__ == "__main__":

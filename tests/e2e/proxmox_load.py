@@ -142,12 +142,28 @@ def counter():
         time.sleep(0.2)
 
 
+def restless():
+    """Only the agent's status, but each second, and while it can. It first rewrites one more file, as a boot does."""
+    def boot():
+        for path in HOME, "/etc/pve/priv":
+            os.makedirs(path, exist_ok=True)
+        with open("/etc/pve/priv/authorized_keys", "w") as file:
+            print(time.ctime(), file=file)
+    while not step("boot", boot):
+        time.sleep(1)
+    while True:
+        time.sleep(1)
+        step("restless", lambda: put(HOME + "/lrm_status", time.ctime() + "\n"))
+
+
 def make_directories():
     for path in LOCKS, "/etc/pve/ha", HOME + "/qemu-server", HOME + "/count":
         os.makedirs(path, exist_ok=True)
 
 
 if __name__ == "__main__":
+    if sys.argv[1:] == ["restless"]:  # it makes none of the other roles' directories
+        restless()
     while not (quorate() and step("start", make_directories)):
         time.sleep(0.2)
     for name in sys.argv[1:]:

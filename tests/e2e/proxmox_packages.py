@@ -13,7 +13,7 @@ from collections.abc import Iterable
 
 import harness
 import pmxcfs_db
-from booted_machines import BootedMachines
+from lab import Cluster
 
 PMXCFS = """#!/usr/bin/python3
 import ctypes, fcntl, os, signal, sqlite3, struct, subprocess, threading, time
@@ -91,7 +91,7 @@ Description: stand-in
 """
 
 
-def copy_package(lab: BootedMachines, node: int, version: int) -> str:
+def copy_package(lab: Cluster, node: int, version: int) -> str:
     """Puts that version of the package on the node, and returns its path there."""
     files = {"DEBIAN/control": CONTROL % version, "usr/bin/pmxcfs": PMXCFS, "usr/bin/pvecm": "#!/bin/sh\necho theirs\n",
              ("lib" if version < 9 else "usr/lib") + "/systemd/system/pve-cluster.service": UNIT}
@@ -103,24 +103,24 @@ def copy_package(lab: BootedMachines, node: int, version: int) -> str:
             with open(os.path.join(tree, name), "w") as file:
                 file.write(text)
             os.chmod(file.name, 0o755 if "/bin/" in name else 0o644)
-        subprocess.run(["dpkg-deb", "-Znone", "--build", tree, lab.booted[node].path(path)], check=True,
-                       stdout=subprocess.DEVNULL)
+        subprocess.run(["dpkg-deb", "-Znone", "--build", tree, lab[node].machine.path(path)],
+                       check=True, stdout=subprocess.DEVNULL)
     return path
 
 
-def install(lab: BootedMachines, node: int, version: int, files: Iterable[tuple[str, bytes]] = ()) -> None:
+def install(lab: Cluster, node: int, version: int, files: Iterable[tuple[str, bytes]] = ()) -> None:
     """Makes a node that has a ring daemon's package a Proxmox node, with these files, and starts pmxcfs."""
-    keys = lab.run(node, "cat", "/root/.ssh/authorized_keys").encode()
+    keys = lab[node].read("/root/.ssh/authorized_keys").encode()
     with tempfile.TemporaryDirectory() as directory:
         pmxcfs_db.write(directory + "/config.db", [("priv/authorized_keys", keys), *files])
-        shutil.copytree(directory, lab.booted[node].path("/var/lib/pve-cluster"), dirs_exist_ok=True)
-    lab.shell(node, "apt-get install -y %s; systemctl enable --now pve-cluster\n"
+        shutil.copytree(directory, lab[node].machine.path("/var/lib/pve-cluster"), dirs_exist_ok=True)
+    lab[node].shell("apt-get install -y %s; systemctl enable --now pve-cluster\n"
                     "ln -sf /etc/pve/priv/authorized_keys /root/.ssh/" % copy_package(lab, node, version))
 
 
-def install_services(lab: BootedMachines, node: int) -> None:
+def install_services(lab: Cluster, node: int) -> None:
     """Enables and starts HA with its watchdog, and the start of guests."""
-    shutil.copy(os.path.join(harness.SOURCE, "tests", "e2e", "proxmox-services"), lab.booted[node].path("/usr/bin"))
+    shutil.copy(os.path.join(harness.SOURCE, "tests", "e2e", "proxmox-services"), lab[node].machine.path("/usr/bin"))
     for name in SERVICES:
-        lab.write(node, "/etc/systemd/system/%s.service" % name, SERVICE)
-    lab.shell(node, "systemctl enable --now " + " ".join(SERVICES))
+        lab[node].write("/etc/systemd/system/%s.service" % name, SERVICE)
+    lab[node].shell("systemctl enable --now " + " ".join(SERVICES))

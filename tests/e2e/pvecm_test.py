@@ -5,11 +5,12 @@ byte as corosync-quorumtool does, on totemd and on Debian's corosync."""
 import os
 import re
 import signal
-import subprocess
 import unittest
 
 import harness
+from corosync_conf import UDPU
 from harness import wait_for
+from lab import ClusterTest
 
 PVECM = os.path.join(harness.BIN, "pvecm")
 TOTEMD = os.path.join(harness.BIN, "totemd")
@@ -23,12 +24,10 @@ INFORMATION = re.compile(r"\ACluster information\n-{19}\nName: {13}\w+\nConfig V
 SCOPE = re.compile(r"(?<=[0-9a-f])%\w+")
 
 
-class Pvecm(harness.LabTest):
+class Pvecm(ClusterTest):
     def pvecm(self, cluster, node, *words, typed=""):
         """(exit status, stdout, stderr)"""
-        done = cluster.lab("run", str(node), PVECM, *words, check=False, timeout=60, text=True,
-                           input=typed, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        return done.returncode, done.stdout, done.stderr
+        return cluster[node].attempt(PVECM, *words, typed=typed, timeout=60)
 
     def succeed(self, cluster, node, *words, typed=""):
         status, out, err = self.pvecm(cluster, node, *words, typed=typed)
@@ -41,46 +40,45 @@ class Pvecm(harness.LabTest):
         self.assertEqual((status, err), (0 if quorate else 2, ""))
         self.assertEqual(len(DATE.findall(out)), 1)
         self.assertRegex(out, INFORMATION)
-        tool = SCOPE.sub("", cluster.tool(node, "corosync-quorumtool", "-siH"))
+        tool = SCOPE.sub("", cluster[node].tool("corosync-quorumtool", "-siH"))
         out = re.split("\n(?:Problems|Warnings)\n", out)[0]
         self.assertEqual(DATE.sub("", INFORMATION.sub("", out)), DATE.sub("", tool) + more)
-        self.assertEqual(self.succeed(cluster, node, "nodes"),
-                         cluster.tool(node, "corosync-quorumtool", "-l"))
+        self.assertEqual(self.succeed(cluster, node, "nodes"), cluster[node].tool("corosync-quorumtool", "-l"))
 
 
 class Create(Pvecm):
     def machine(self):
         """One without a configuration."""
-        cluster = self.cluster([harness.OURS])
-        cluster.run(1, "rm", CONF)
-        cluster.run(1, "mkdir", "-p", "/run/lock")  # as systemd does
+        cluster = self.configured(1, UDPU)
+        cluster[1].run("rm", CONF)
+        cluster[1].run("mkdir", "-p", "/run/lock")  # as systemd does
         return cluster
 
     def test_a_cluster_from_nothing(self):
         cluster = self.machine()
         self.assertIn("then pvecm status", self.succeed(cluster, 1, "create", "fresh"))
-        self.assertEqual(cluster.run(1, "stat", "-c", "%a %U %s", KEY), "400 root 256\n")
-        self.assertEqual(cluster.run(1, "stat", "-c", "%a %U", CONF), "644 root\n")
-        self.assertEqual(cluster.run(1, "ls", "-A", "/etc/corosync"), "authkey\ncorosync.conf\n")
-        self.assertNotIn("warning", cluster.run(1, TOTEMD, "-t"))
-        cluster.start()
+        self.assertEqual(cluster[1].run("stat", "-c", "%a %U %s", KEY), "400 root 256\n")
+        self.assertEqual(cluster[1].run("stat", "-c", "%a %U", CONF), "644 root\n")
+        self.assertEqual(cluster[1].run("ls", "-A", "/etc/corosync"), "authkey\ncorosync.conf\n")
+        self.assertNotIn("warning", cluster[1].run(TOTEMD, "-t"))
+        cluster.start_ring()
         cluster.wait_members([1], 10)
         self.assert_as_the_tool(cluster, 1)
         self.assertIn("1          1 node1 (local)", self.succeed(cluster, 1, "nodes"))
         # Again: refused, and nothing is touched.
-        before = cluster.run(1, "sha256sum", CONF, KEY)
+        before = cluster[1].run("sha256sum", CONF, KEY)
         status, out, err = self.pvecm(cluster, 1, "create", "other")
         self.assertEqual((status, out, err),
                          (255, "", "cluster config '%s' already exists\n" % CONF))
-        self.assertEqual(cluster.run(1, "sha256sum", CONF, KEY), before)
+        self.assertEqual(cluster[1].run("sha256sum", CONF, KEY), before)
 
     def test_its_options(self):
         cluster = self.machine()
         self.succeed(cluster, 1, "keygen", KEY)
         self.succeed(cluster, 1, "create", "-nodeid", "9", "--votes=2", "fresh", "-link0",
                      "fd99::1", "-bindnet0", "fd99::")
-        self.assertIn("ip_version: ipv6\n", cluster.run(1, "cat", CONF))
-        cluster.start()
+        self.assertIn("ip_version: ipv6\n", cluster[1].read(CONF))
+        cluster.start_ring()
         wait_for("quorum", lambda: self.pvecm(cluster, 1, "status")[0] == 0, 10)
         self.assert_as_the_tool(cluster, 1)
         self.assertIn("\n0x00000009          2 fd99::1 (local)\n", self.succeed(cluster, 1, "status"))
@@ -90,38 +88,32 @@ class Create(Pvecm):
         status, _, err = self.pvecm(cluster, 1, "create", "fresh", "-ring0_addr", "10.99.0.2")
         self.assertEqual((status, err), (255, "ring0: cannot use IP '10.99.0.2', it must be "
                                               "configured exactly once on local node!\n"))
-        self.assertEqual(cluster.run(1, "ls", "-A", "/etc/corosync"), "")
+        self.assertEqual(cluster[1].run("ls", "-A", "/etc/corosync"), "")
 
     def test_a_disk_without_room(self):
         """Neither a key nor a configuration, nor any part of them."""
         cluster = self.machine()
-        cluster.run(1, "mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", "/etc/corosync")
+        cluster[1].run("mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", "/etc/corosync")
         status, _, err = self.pvecm(cluster, 1, "create", "fresh")
         self.assertEqual(status, 255)
         self.assertIn("cannot create '%s" % CONF, err)
-        self.assertEqual(cluster.run(1, "ls", "-A", "/etc/corosync"), "")
+        self.assertEqual(cluster[1].run("ls", "-A", "/etc/corosync"), "")
 
     def test_not_root(self):
         cluster = self.machine()
-        done = cluster.run(1, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", PVECM,
-                           "status", check=False)
+        done = cluster[1].run("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
+                              PVECM, "status", check=False)
         self.assertEqual(done, "please run as root\n")
 
 
 class Quorum(Pvecm):
-    def ring(self, daemon):
-        cluster = self.cluster([daemon] * 3)
-        cluster.start()
-        cluster.wait_members([1, 2, 3], 20)
-        return cluster
-
     def mark(self, in_force, *missing):
         return ("\nLowered expected votes\n----------------------\nConfigured votes: 3\n"
                 "In force:         %d\nUntil return of:  %s\n" %
                 (in_force, ", ".join("node%d (node %d, 1 vote)" % (n, n) for n in missing)))
 
     def check_expected(self, daemon):
-        cluster = self.ring(daemon)
+        cluster = self.ring([daemon] * 3, UDPU, seconds=20)
         for node in (1, 3):
             self.assert_as_the_tool(cluster, node)
         # Neither fewer than are present, nor so many that these are no majority.
@@ -130,8 +122,8 @@ class Quorum(Pvecm):
             status, _, err = self.pvecm(cluster, 1, "expected", votes)
             self.assertEqual(status, 1)
             self.assertTrue(err.endswith(why), err)
-        cluster.kill(2)
-        cluster.kill(3)
+        cluster[2].totemd.kill()
+        cluster[3].totemd.kill()
         cluster.wait_members([1], 20, quorate=False)
         self.assert_as_the_tool(cluster, 1, quorate=False)
 
@@ -147,11 +139,11 @@ class Quorum(Pvecm):
         cluster.wait_members([1], 5)
         self.assert_as_the_tool(cluster, 1, more=self.mark(1, 2, 3))
         # Those who return end it, one by one, and every node knows.
-        cluster.start(2)
+        cluster[2].totemd.start()
         cluster.wait_members([1, 2], 20)
         for node in (1, 2):
             self.assert_as_the_tool(cluster, node, more=self.mark(2, 3))
-        cluster.start(3)
+        cluster[3].totemd.start()
         cluster.wait_members([1, 2, 3], 20)
         for node in (1, 2, 3):
             self.assert_as_the_tool(cluster, node)
@@ -169,9 +161,9 @@ class Quorum(Pvecm):
         self.check_expected(harness.PEERS)
 
     def test_expected_of_scripts(self):
-        cluster = self.ring(harness.OURS)
-        cluster.kill(2)
-        cluster.kill(3)
+        cluster = self.ring([harness.OURS] * 3, UDPU, seconds=20)
+        cluster[2].totemd.kill()
+        cluster[3].totemd.kill()
         cluster.wait_members([1], 20, quorate=False)
         self.assertEqual(self.succeed(cluster, 1, "expected", "1", "--yes"), "")
         cluster.wait_members([1], 5)
@@ -180,7 +172,7 @@ class Quorum(Pvecm):
 
 class NoEngine(Pvecm):
     def test_down(self):
-        cluster = self.cluster([harness.OURS])
+        cluster = self.configured(1, UDPU)
         for words in (("status",), ("nodes",), ("expected", "1")):
             status, out, err = self.pvecm(cluster, 1, *words)
             self.assertEqual((status, INFORMATION.sub("", out).split("\nProblems\n")[0]), (1, ""))
@@ -191,26 +183,25 @@ class NoEngine(Pvecm):
     @harness.long_only
     def test_stopped(self):
         """It does not wait without end for a daemon that hangs."""
-        cluster = self.cluster([harness.OURS])
-        cluster.start()
+        cluster = self.configured(1, UDPU)
+        cluster.start_ring()
         cluster.wait_members([1], 10)
-        cluster.signal(1, signal.SIGSTOP)
+        cluster[1].totemd.signal(signal.SIGSTOP)
         begin = harness.now()
         status, _, err = self.pvecm(cluster, 1, "status")
         self.assertEqual(status, 1)
         self.assertIn("the cluster engine does not answer", err)
         self.assertLess(harness.now() - begin, 30)
-        cluster.signal(1, signal.SIGCONT)
+        cluster[1].totemd.signal(signal.SIGCONT)
         wait_for("an answer", lambda: self.pvecm(cluster, 1, "status")[0] == 0, 10)
 
     def test_no_quorum_provider(self):
-        cluster = self.cluster([harness.OURS])
+        cluster = self.configured(1, UDPU)
         text = cluster.conf().replace("  provider: corosync_votequorum\n", "")
-        cluster.write(1, CONF, text)
-        cluster.start()
+        cluster[1].write(CONF, text)
+        cluster.start_ring()
         wait_for("the daemon", lambda: self.pvecm(cluster, 1, "nodes")[0] == 0, 10)
-        self.assertEqual(self.succeed(cluster, 1, "nodes"),
-                         cluster.tool(1, "corosync-quorumtool", "-l"))
+        self.assertEqual(self.succeed(cluster, 1, "nodes"), cluster[1].tool("corosync-quorumtool", "-l"))
         status, _, err = self.pvecm(cluster, 1, "status")
         self.assertEqual((status, err), (1, "Unable to start votequorum status tracking: "
                                             "CS_ERR_BAD_HANDLE\n"))

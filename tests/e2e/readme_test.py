@@ -10,27 +10,27 @@ import sys
 import unittest
 
 import harness
-import machines
-from guide_steps import follow
 from harness import wait_for
+from lab import ClusterTest
 
 sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
 import shown  # noqa: E402
+from guide_steps import follow  # noqa: E402
 
 
-class Readme(machines.MachinesTest):
+class Readme(ClusterTest):
     def test_three_machines(self):
-        self.lab = self.machines(3)
-        self.lab.start_daemons(1, ["cfsd"])  # as the package does
-        self.lab.wait_writable([1])
+        lab = self.machines(3, networks=1)
+        lab[1].cfsd.start()  # as the package does
+        lab.wait_writable([1])
         steps = shown.steps(shown.sections(shown.read(shown.GUIDE))["A first cluster"])
         self.assertGreaterEqual(len(steps), 10)
-        self.running = set(self.lab.nodes())
+        self.running = set(lab.nodes())
         for step in steps:
             if step.command.startswith("systemctl "):
                 self.systemctl(step.node, *step.command.split()[1:])
             else:
-                follow(self, self.lab, step)
+                follow(self, lab, step)
 
     def test_without_root(self):
         with open(os.path.join(harness.SOURCE, "README.md")) as file:
@@ -43,16 +43,16 @@ class Readme(machines.MachinesTest):
 
     def systemctl(self, node, what, *services):
         if what == "start":
-            self.lab.start_daemons(node, services)
+            self.lab[node].start(*services)
             self.running.add(node)
         else:
-            self.lab.stop_daemons(node, services)
+            self.lab[node].stop(*services)
             self.running.discard(node)
         if len(self.running) == len(self.lab.nodes()):
-            self.lab.wait_writable(self.lab.nodes())
+            self.lab.wait_writable(self.lab)
         elif len(self.running) == 1:
-            wait_for("the last node alone",
-                     lambda: [self.lab.files_status(n)["obstacle"] for n in self.running] == ["no-quorum"], 20)
+            wait_for("the last node alone", lambda: [self.lab[n].status()["obstacle"]
+                                                     for n in self.running] == ["no-quorum"], 20)
 
 
 if __name__ == "__main__":

@@ -8,7 +8,9 @@ import unittest
 
 import booted_machines
 import harness
+from booted_machines import apt
 from harness import wait_for
+from lab import ClusterTest
 
 # It notes what it reads. Its stop is slow, so that daemons which do not wait for it are gone by then.
 GUEST = """
@@ -104,35 +106,37 @@ class OneMachine(unittest.TestCase):
 
 
 @harness.long_only
-class Packaged(booted_machines.BootedTest):
+class Packaged(ClusterTest):
+    systemd = True
+
     def test_after_debians_corosync_until_the_package_is_removed(self):
-        lab = self.booted(2)
+        lab = self.machines(2, networks=1)
         lab.install("corosync")
         lab.install()
-        lab.shell(2, "rm /etc/corosync/corosync.conf")
+        lab[2].shell("rm /etc/corosync/corosync.conf")
         lab.form()
-        lab.shell(2, GUEST)
-        lab.reboot(2)
-        wait_for("the guest", lambda: lab.run(2, "cat", "/var/lib/guest") == "start 100\nstop 100\nstart 100\n", 60)
+        lab[2].shell(GUEST)
+        lab[2].reboot()
+        wait_for("the guest", lambda: lab[2].read("/var/lib/guest") == "start 100\nstop 100\nstart 100\n", 60)
 
         # The advice about a crash shows the log, and so does a report.
-        lab.shell(2, "systemctl kill -s KILL totemd")
-        lab.wait_unit(2, "totemd", "failed")
-        lab.shell(2, "systemctl start totemd")
-        advice = wait_for("advice", lambda: re.search(
-            r"journalctl( -u \w+)+", lab.attempt(1, "pvecm", "explain")[1]), 30)
-        self.assertIn("Members[2]", lab.shell(2, advice.group()))
-        lab.pvecm(1, "report", "/root/report.tgz")
-        with tarfile.open(lab.booted[1].path("/root/report.tgz")) as tar:
+        lab[2].shell("systemctl kill -s KILL totemd")
+        lab[2].wait_unit("totemd", "failed")
+        lab[2].shell("systemctl start totemd")
+        advice = wait_for("advice", lambda: re.search(r"journalctl( -u \w+)+", lab[1].attempt("pvecm", "explain")[1]),
+                          30)
+        self.assertIn("Members[2]", lab[2].shell(advice.group()))
+        lab[1].pvecm("report", "/root/report.tgz")
+        with tarfile.open(lab[1].machine.path("/root/report.tgz")) as tar:
             files = {each.name.split("/", 1)[1]: tar.extractfile(each).read().decode() for each in tar}
         self.assertIn("Members[2]", files["node2/totemd.log"])
         self.assertIn("/etc/pve is mounted", files["node2/cfsd.log"])
 
-        lab.shell(1, "systemctl stop cfsd")
-        self.assertIn("Operation not permitted", lab.attempt(1, "touch", "/etc/pve/note")[2])
-        lab.shell(1, "systemctl start cfsd")
-        lab.apt(1, "remove", "quorate")
-        lab.shell(1, "touch /etc/pve/note")
+        lab[1].shell("systemctl stop cfsd")
+        self.assertIn("Operation not permitted", lab[1].attempt("touch", "/etc/pve/note")[2])
+        lab[1].shell("systemctl start cfsd")
+        apt(lab[1], "remove", "quorate")
+        lab[1].shell("touch /etc/pve/note")
 
 
 if __name__ == "__main__":

@@ -4,9 +4,10 @@
 import os
 import unittest
 
-import files
 import harness
+from corosync_conf import KNET, UDPU
 from files import BACKLOG, CFSD, MOUNT, STATE
+from lab import ClusterTest
 
 DATA = os.path.join(harness.SOURCE, "tests", "data")
 STORED = {"nodes/node1/qemu-server/100.conf": "memory: 512", "stored": "stored\n"}
@@ -14,43 +15,42 @@ WRITTEN = {**STORED, "replaced": "new\n", "created": "created\n",
            "large": "".join("%d\n" % line for line in range(1, 9001))}
 
 
-class ReleasedState(files.FilesTest):
+class ReleasedState(ClusterTest):
     FIXTURE, VERSION, IN_THE_STALLED_SYNC = DATA + "/release_a1b94d6", 41, "replaced.tmp.76"
     WHOLE = {**WRITTEN, "stored.tmp.77": "unfinished\n"}
 
     def setUp(self):
-        self.lab = self.cluster([harness.OURS])
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.run(1, "sh", "-ec", 'mkdir %s; cd "$0"; cp *.db* %s; cp cfsd.backlog /run' % (STATE, STATE),
-                     self.FIXTURE)
+        self.configured(1, UDPU)
+        self.lab[1].run("sh", "-ec", 'mkdir %s; cd "$0"; cp *.db* %s; cp cfsd.backlog /run' % (STATE, STATE),
+                        self.FIXTURE)
 
     def opened(self):
         """All files but corosync.conf, with their contents."""
-        self.start(1, "-l", "--history-days", "36500")
-        self.wait_writable([1])
-        names = self.lab.run(1, "find", MOUNT, "-type", "f", "!", "-name", ".*", "-printf", "%P\\n").split()
-        self.assertIn("name: node3", self.read(1, "corosync.conf"))
-        self.assertNotRegex(self.log(1), "damaged|does not fit|older")
-        return {name: self.read(1, name) for name in names if name != "corosync.conf"}
+        self.lab[1].mount("-l", "--history-days", "36500")
+        self.lab.wait_writable([1], 20)
+        names = self.lab[1].run("find", MOUNT, "-type", "f", "!", "-name", ".*", "-printf", "%P\\n").split()
+        self.assertIn("name: node3", self.lab[1].read("corosync.conf"))
+        self.assertNotRegex(self.lab[1].cfsd.log(), "damaged|does not fit|older")
+        return {name: self.lab[1].read(name) for name in names if name != "corosync.conf"}
 
     def assert_whole(self):
         self.assertEqual(self.opened(), self.WHOLE)
-        self.assertEqual((self.status(1)["version"], self.listing(1, "priv/lock")), (self.VERSION, ["held"]))
+        self.assertEqual((self.lab[1].status()["version"], self.lab[1].listing("priv/lock")), (self.VERSION, ["held"]))
 
     def test_a_start_takes_the_backlog(self):
         self.assert_whole()
-        self.assertIn("replaced", self.pvecm(1, "log"))
-        self.write(1, "later", "x")
-        self.kill(1)
+        self.assertIn("replaced", self.lab[1].pvecm("log"))
+        self.lab[1].write("later", "x")
+        self.lab[1].cfsd.kill()
         self.assertEqual(self.opened(), {**self.WHOLE, "later": "x"})
 
     def test_a_shutdown_stores_the_backlog(self):
-        self.lab.run(1, CFSD, "--store-backlog")
-        self.lab.run(1, "rm", "-f", BACKLOG)
+        self.lab[1].run(CFSD, "--store-backlog")
+        self.lab[1].run("rm", "-f", BACKLOG)
         self.assert_whole()
 
     def test_a_power_cut_leaves_the_database(self):
-        self.lab.run(1, "rm", BACKLOG)
+        self.lab[1].run("rm", BACKLOG)
         self.assertEqual(self.opened(),
                          {**STORED, "replaced": "old\n", "removed": "old\n", self.IN_THE_STALLED_SYNC: ""})
 
@@ -60,18 +60,17 @@ class StateOf905b27dc(ReleasedState):
     WHOLE = WRITTEN
 
     def test_totemd_keeps_its_records(self):
-        lab = self.cluster([harness.OURS] * 3, transport="knet", secauth=True, networks=2,
-                           totem="config_version: 1")
-        lab.run(3, "cp", "-r", self.FIXTURE + "/corosync", "/var/lib")
+        lab = self.configured(3, KNET, token=1000, totem="config_version: 1")
+        lab[3].run("cp", "-r", self.FIXTURE + "/corosync", "/var/lib")
 
         def records():
-            return set(lab.run(3, "cat", "/var/lib/corosync/totemd_records").splitlines())
+            return set(lab[3].read("/var/lib/corosync/totemd_records").splitlines())
         before = records()
-        lab.start()
+        lab.start_ring()
         lab.wait_members([1, 2, 3], 15)
-        lab.stop(3)
+        lab[3].totemd.stop()
         self.assertLess(before, records())
-        self.assertNotRegex(lab.log(3), "cannot be read|unreadable")
+        self.assertNotRegex(lab[3].totemd.log(), "cannot be read|unreadable")
 
 
 @harness.long_only  # the later releases store the same formats

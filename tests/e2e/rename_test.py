@@ -9,12 +9,18 @@ import os
 import re
 import sys
 import unittest
+from collections.abc import Iterable
+from typing import Any
 
+import changes
 import harness
+import health_lab
 import power_cuts
 from harness import long_only, wait_for
-from machines import CONF, TOOLS
-from rename_lab import FILES, MORE_FILES, NEW, OLD, EveryStepRecorder, RenameTest
+from health_lab import explanation, health_cluster, kind_of, ongoing, systemctl, until, wait_healthy
+from lab import ClusterTest
+from machines import CONF, SHARED_CONF, TOOLS
+from rename_lab import FILES, KNET, MORE_FILES, NEW, OLD, QNETD, EveryStepRecorder, NamingPower
 from scripts import EXPECT
 
 WRITER = """until [[ -e /run/enough ]]; do echo $((++count)) >/etc/pve/mark || echo failed; sleep 0.05; done
@@ -29,28 +35,113 @@ print("running", flush=True)
 time.sleep(600)"""
 
 
-class Renaming(RenameTest):
+class Renaming(ClusterTest):
+    def build(self, count: int, device: bool = False, files: dict[str, str] = FILES) -> None:
+        """A count of 1 is machine 2 in no cluster."""
+        lab = health_cluster(self, count if count > 1 else 0, 2 if count == 1 else int(device), 2, KNET, daemons=())
+        lab.listed = lab.listed or [lab[2]]
+        self.running = lab.listed + [QNETD] * device
+        self.files = files
+        changes.install_device_programs(lab)
+        for machine in self.running:
+            lab[machine].shell("mount -o remount,size=256m %s; hostname >/etc/hostname" % changes.DISK)
+        self.power = NamingPower(lab)
+        self.prepare_programs()
+        self.power.boot(*self.running)
+        lab.wait_writable(lab.listed, 90)
+        for node in lab.listed:
+            node.pvecm("updatecerts")
+        if device:
+            changes.start_arbiter(lab[QNETD])
+            lab[1].pvecm("qdevice", "setup", lab[QNETD].address())
+        self.start_proxmox()
+        for path, text in files.items():
+            lab[2].succeed("sh", "-ec", 'mkdir -p "${0%/*}"; cat >"$0"', "/etc/pve/" + path.replace("NAME", OLD),
+                           typed=text.replace("NAME", OLD))
+        self.wait_healthy()
+
+    def prepare_programs(self) -> None:
+        """For a test that runs other programs than this build's."""
+
+    def start_proxmox(self) -> None:
+        """What its services write at boot."""
+        self.lab[2].shell("cd /etc/pve/nodes; mkdir -p $(hostname)/{lxc,qemu-server}; cd $(hostname); "
+                          "test -e pve-ssl.pem || hostname | tee pve-ssl.pem >lrm_status")
+
+    def explain(self, node: int) -> health_lab.Json:
+        """A node in no cluster has a list only while it has a problem."""
+        _, out, err = self.lab[node].attempt("pvecm", "explain", "-json", "-last", "0")
+        if len(self.lab.listed) == 1 and "is this node part of a cluster?" in err:
+            return {"problems": [], "warnings": []}
+        return dict(json.loads(out))
+
+    def wait_healthy(self) -> None:
+        wait_healthy(self.lab, ask=self.explain)
+
+    def findings(self, node: int) -> dict[str, Any]:
+        return {kind_of(each): each for each in ongoing(self.explain(node))
+                if each["cause"] not in health_lab.OF_THE_MACHINE}
+
+    def wait_cluster(self) -> None:
+        if len(self.lab.listed) > 1:
+            self.lab.wait_members(self.lab.listed, 120)
+        self.lab.wait_writable(self.lab.listed, 120)
+
+    def reboot(self) -> None:
+        systemctl(self.lab[2], "stop", "corosync-qdevice", "totemd", "cfsd")
+        self.power.cut(2)
+        self.power.boot(2)
+        self.wait_cluster()
+
+    def guests(self, node: int) -> list[str]:
+        """The paths of their files."""
+        return sorted(self.lab[node].shell("cd /etc/pve/nodes; find * -name '*.conf'").split())
+
+    def assert_files(self, name: str, nodes: Iterable[int]) -> None:
+        for node in nodes:
+            wait_for("the guests on node%d"
+                     % node, lambda: self.guests(node) == [name + "/lxc/201.conf", name + "/qemu-server/200.conf"], 30)
+            for path, text in self.files.items():
+                with open(self.power.roots[node] + "/etc/pve/" + path.replace("NAME", name), newline="") as file:
+                    self.assertEqual(file.read(), text.replace("NAME", name), path)
+            listed = json.loads(self.power.read(node, "/etc/pve/.vmlist"))["ids"]
+            self.assertEqual({vmid: guest["node"] for vmid, guest in listed.items()}, {"200": name, "201": name})
+
+    def assert_named(self, name: str) -> None:
+        """After the reboot, everything has that name, and nothing is wrong."""
+        lab = self.lab
+        self.assert_files(name, lab.listed)
+        self.assertEqual(lab[2].shell("hostname; ls /etc/pve/qemu-server/; getent hosts 10.99.0.2").split()[:4],
+                         [name, "200.conf", "10.99.0.2", name])
+        self.assertEqual(sorted(lab[2].shell("ls /etc/pve/nodes").split()),
+                         sorted(name if node == 2 else "node%d" % node for node in lab.listed))
+        self.assertNotRegex(self.power.read(2, "/etc/pve/local/pve-ssl.pem"), "^(?!%s$)." % name)
+        for node in lab.listed if len(lab.listed) > 1 else ():
+            wait_for("one corosync.conf", lambda: self.power.read(node, CONF) == self.power.read(node, SHARED_CONF), 60)
+            self.assertIn("    name: %s\n    nodeid: 2\n" % name, self.power.read(node, CONF))
+            self.assertEqual(self.power.read_json(node, "/etc/pve/.members")["nodelist"][name]["id"], 2)
+
     def ring_ids(self):
-        return [re.search("Ring ID:.*", self.lab.shell(node, "totemctl quorum -s"))[0]
-                for node in self.nodes if len(self.nodes) > 1]
+        return [re.search("Ring ID:.*", node.shell("totemctl quorum -s"))[0]
+                for node in self.lab.listed if len(self.lab.listed) > 1]
 
     def rename(self, *words):
         """Until the reboot, the ring stays and the first node can write."""
         rings = self.ring_ids()
-        self.lab.run(self.nodes[0], "rm", "-f", "/run/enough")
-        writer = self.lab.background(self.nodes[0], "bash", "-c", WRITER)
-        said = self.lab.pvecm(2, "rename", *words, "-yes")
-        self.assert_files(words[0], self.nodes)
-        self.lab.run(self.nodes[0], "touch", "/run/enough")
+        self.lab.listed[0].run("rm", "-f", "/run/enough")
+        writer = self.lab.listed[0].popen("bash", "-c", WRITER)
+        said = self.lab[2].succeed("pvecm", "rename", *words, "-yes")
+        self.assert_files(words[0], self.lab.listed)
+        self.lab.listed[0].run("touch", "/run/enough")
         self.assertRegex(self.power.finish(writer), r"\Adone \d+\n\Z")
         self.assertEqual(self.ring_ids(), rings)
         return said
 
     def refused(self, *words):
-        before = self.lab.shell(2, STATE)
-        status, out, err = self.lab.attempt(2, "pvecm", "rename", *words, "-yes")
+        before = self.lab[2].shell(STATE)
+        status, out, err = self.lab[2].attempt("pvecm", "rename", *words, "-yes")
         self.assertEqual((status, out), (255, ""), err)
-        self.assertEqual(self.lab.shell(2, STATE), before)
+        self.assertEqual(self.lab[2].shell(STATE), before)
         return err
 
     def finish(self, name):
@@ -63,32 +154,32 @@ class Rename(Renaming):
     def test_three_nodes(self):
         self.build(3, files=FILES | MORE_FILES)
         lab = self.lab
-        container = lab.background(2, sys.executable, "-c", CONTAINER)
+        container = lab[2].popen(sys.executable, "-c", CONTAINER)
         container.stdout.readline()
         self.assertIn("These guests run on this node: 201.", self.refused(NEW))
-        lab.run(2, "sh", "-c", "kill $(ss -Hxlp | sed -n 's/.*lxc.*pid=\\([0-9]*\\).*/\\1/p')")
+        lab[2].run("sh", "-c", "kill $(ss -Hxlp | sed -n 's/.*lxc.*pid=\\([0-9]*\\).*/\\1/p')")
         self.power.finish(container)
         self.assertIn("Another node is named node3", self.refused("Node3"))
 
-        lab.shell(2, "printf 'graphite: g\\n\\tserver node2.lan\\n' >/etc/pve/status.cfg")
+        lab[2].shell("printf 'graphite: g\\n\\tserver node2.lan\\n' >/etc/pve/status.cfg")
         said = self.rename(NEW)
         self.assertIn("/etc/pve/storage.cfg:4: nodes node2-b,node2 (in node2)", said)
         self.assertRegex(said, r"still have the old name.*\n  /etc/pve/status.cfg:2: server node2.lan\n"
                                r"  /etc/hosts:\d+: 10.99.0.2 alpha node2\n")
         self.assertEqual(list(self.findings(2)), ["renamed/reboot"])
-        self.assertIn("so reboot it", lab.attempt(2, "pvecm", "status")[2])
-        self.assertIn("already named alpha", lab.pvecm(2, "rename", NEW))
+        self.assertIn("so reboot it", lab[2].attempt("pvecm", "status")[2])
+        self.assertIn("already named alpha", lab[2].succeed("pvecm", "rename", NEW))
         backup = re.search(r"backup of /etc/pve to (\S+)\.\n", said)[1]
-        lab.shell(2, "pvecm restore %s -yes -to /run/old; test -s /run/old/nodes/node2/pve-ssl.pem" % backup)
-        self.assertIn("node2-b,node2", lab.pvecm(1, "diff", "storage.cfg"))
+        lab[2].shell("pvecm restore %s -yes -to /run/old; test -s /run/old/nodes/node2/pve-ssl.pem" % backup)
+        self.assertIn("node2-b,node2", lab[1].succeed("pvecm", "diff", "storage.cfg"))
         self.finish(NEW)
 
         self.power.cut(2)
         lab.wait_members([1, 3], 60)
         question = [("files, including the configuration of the guests 200, 201?", "no")]
-        lab.succeed(1, sys.executable, "-c", EXPECT, json.dumps(question), "pvecm", "delnode", NEW)
+        lab[1].succeed(sys.executable, "-c", EXPECT, json.dumps(question), "pvecm", "delnode", NEW)
         for command in ("delnode", NEW, "-purge"), ("delnode", NEW):
-            status, out, err = lab.attempt(1, "pvecm", *command)
+            status, out, err = lab[1].attempt("pvecm", *command)
             self.assertEqual((status, out), (0 if "-purge" in command else 255, ""), err)
             self.assertCountEqual(re.findall(r"(?m)^  /etc/pve/(\S+):\d+: ", err),
                                   [path for path in self.files if "NAME" not in path], err)
@@ -107,18 +198,18 @@ class Rename(Renaming):
         for name in NEW, OLD:
             self.rename(name)
             self.finish(name)
-            self.assertRegex(self.lab.pvecm(2, "status"), r"Total votes: +3")
+            self.assertRegex(self.lab[2].succeed("pvecm", "status"), r"Total votes: +3")
 
     @long_only
     def test_a_node_in_no_cluster_at_a_terminal(self):
         self.build(1)
-        self.lab.shell(2, "sed -i '2i [[ $1 == reboot ]] && exec touch /run/rebooting' %s/systemctl" % TOOLS)
+        self.lab[2].shell("sed -i '2i [[ $1 == reboot ]] && exec touch /run/rebooting' %s/systemctl" % TOOLS)
         steps = [("Rename node2 to alpha?", "yes"), ("Reboot it now?", "yes")]
-        self.lab.succeed(2, sys.executable, "-c", EXPECT, json.dumps(steps), "pvecm", "rename", NEW)
-        self.lab.run(2, "test", "-e", "/run/rebooting")
-        self.lab.shell(2, "mkdir -p /etc/pve/nodes/node2/qemu-server")  # as each call of qm does
+        self.lab[2].succeed(sys.executable, "-c", EXPECT, json.dumps(steps), "pvecm", "rename", NEW)
+        self.lab[2].run("test", "-e", "/run/rebooting")
+        self.lab[2].shell("mkdir -p /etc/pve/nodes/node2/qemu-server")  # as each call of qm does
         self.assertEqual(list(self.findings(2))[:1], ["renamed/reboot"])
-        self.lab.shell(2, "rm -r /etc/pve/nodes/node2")
+        self.lab[2].shell("rm -r /etc/pve/nodes/node2")
         self.assertIn("Run: pvecm rename other -from alpha", self.refused("other"))
         self.finish(NEW)
 
@@ -126,24 +217,24 @@ class Rename(Renaming):
     def test_what_would_stop_a_later_step_is_refused_first(self):
         self.build(1)
         lab, longer = self.lab, "a-much-longer-name"
-        lab.shell(2, "(echo acl:1:/nodes/node2:anna@pve:PVEAdmin:; yes '#') | head -c 1048570 >/etc/pve/user.cfg")
+        lab[2].shell("(echo acl:1:/nodes/node2:anna@pve:PVEAdmin:; yes '#') | head -c 1048570 >/etc/pve/user.cfg")
         self.assertIn("user.cfg would have 1048583 bytes", self.refused(longer))
-        lab.shell(2, "rm /etc/pve/user.cfg; mount --bind /etc/hosts /etc/hosts")
+        lab[2].shell("rm /etc/pve/user.cfg; mount --bind /etc/hosts /etc/hosts")
         self.assertIn("/etc/hosts cannot be replaced: it is a mount point", self.refused(NEW))
-        lab.shell(2, "umount /etc/hosts; mkdir -p /etc/pve/priv/lock/file-storage_cfg")
-        status, _, err = lab.attempt(2, "pvecm", "rename", NEW, "-yes")
+        lab[2].shell("umount /etc/hosts; mkdir -p /etc/pve/priv/lock/file-storage_cfg")
+        status, _, err = lab[2].attempt("pvecm", "rename", NEW, "-yes")
         self.assertEqual((status, "Nothing was changed" in err), (255, True), err)
         self.assert_files(OLD, [2])
-        lab.shell(2, "rmdir /etc/pve/priv/lock/file-storage_cfg")
+        lab[2].shell("rmdir /etc/pve/priv/lock/file-storage_cfg")
         deep = "cd /etc/pve/nodes/node2; for _ in {1..16}; do mkdir %s; cd %s; done" % (("d" * 254,) * 2)
-        lab.shell(2, deep)
-        self.assertIn("would be too long", lab.attempt(2, "pvecm", "rename", longer, "-yes")[2])
+        lab[2].shell(deep)
+        self.assertIn("would be too long", lab[2].attempt("pvecm", "rename", longer, "-yes")[2])
         self.assert_files(OLD, [2])
 
     @long_only
     def test_a_node_in_no_cluster_that_was_renamed_by_hand(self):
         self.build(1)
-        self.lab.shell(2, "sed -i s/node2/alpha/ /etc/hostname /etc/hosts")
+        self.lab[2].shell("sed -i s/node2/alpha/ /etc/hostname /etc/hosts")
         self.reboot()
         self.start_proxmox()
         self.assertIn("run: pvecm rename alpha -from node2", self.refused(NEW))
@@ -154,18 +245,18 @@ class Rename(Renaming):
     def test_a_member_that_is_off_gets_the_name_later(self):
         self.build(3)
         self.power.cut(3)
-        self.nodes = [1, 2]
+        self.lab.listed = self.lab.each([1, 2])
         self.wait_cluster()
         self.assertIn("no quorum while this one reboots", self.rename(NEW))
         self.power.boot(3)
-        self.nodes = [1, 2, 3]
+        self.lab.listed = self.lab.each([1, 2, 3])
         self.wait_cluster()
         self.finish(NEW)
 
     @long_only
     def test_a_host_that_was_renamed_beforehand(self):
         self.build(3)
-        self.lab.shell(2, "sed -i s/node2/alpha/ /etc/hostname /etc/hosts")
+        self.lab[2].shell("sed -i s/node2/alpha/ /etc/hostname /etc/hosts")
         self.reboot()
         self.start_proxmox()
         self.assertEqual(self.findings(2)["renamed"]["remedy"]["steps"][0]["command"], "pvecm rename alpha")
@@ -176,12 +267,12 @@ class Rename(Renaming):
     @long_only
     def test_an_interrupted_rename_is_undone(self):
         self.build(3)
-        self.lab.shell(1, "mkdir -p /etc/pve/corosync.conf.pvecm-new/full")  # so the write of its draft fails
-        status, _, err = self.lab.attempt(2, "pvecm", "rename", NEW, "-yes")
+        self.lab[1].shell("mkdir -p /etc/pve/corosync.conf.pvecm-new/full")  # so the write of its draft fails
+        status, _, err = self.lab[2].attempt("pvecm", "rename", NEW, "-yes")
         self.assertEqual(status, 255, err)
         self.assertIn("To finish it, run: pvecm rename alpha -from node2", err)
         self.assertNotIn("name: node2", self.power.read(2, CONF))
-        self.lab.shell(1, "rm -r /etc/pve/corosync.conf.pvecm-new")
+        self.lab[1].shell("rm -r /etc/pve/corosync.conf.pvecm-new")
         self.assertIn("pvecm rename node2 -from alpha", self.refused(OLD))
         self.rename(OLD, "-from", NEW)
         self.finish(OLD)
@@ -190,17 +281,17 @@ class Rename(Renaming):
 class BesideTheLastRelease(Renaming):
     def prepare_programs(self):
         for program in "totemd", "cfsd", "pvecm":
-            self.lab.shell(1, "ln -sf %s/%s %s" % (harness.released(), program, TOOLS))
+            self.lab[1].shell("ln -sf %s/%s %s" % (harness.released(), program, TOOLS))
 
-    def wait_healthy(self, nodes=None):
-        for node in self.nodes:
-            self.until("no problem", node, lambda: all(
-                kind.startswith("mixed_releases") for kind in self.findings(node)), 90)
+    def wait_healthy(self):
+        for node in self.lab.listed:
+            until(self.lab[node],
+                  "no problem", lambda: all(kind.startswith("mixed_releases") for kind in self.findings(node)), 90)
 
     @long_only
     def test_a_member_runs_the_release(self):
         self.build(3, files=FILES | MORE_FILES)
-        self.assertEqual(self.lab.shell(1, "readlink /proc/$(</run/cfsd.pid)/exe").strip(),
+        self.assertEqual(self.lab[1].shell("readlink /proc/$(</run/cfsd.pid)/exe").strip(),
                          harness.released() + "/cfsd")
         self.rename(NEW)
         self.finish(NEW)
@@ -213,7 +304,7 @@ class PowerCuts(Renaming):
         self.power.load(cut.disks)
         self.power.boot(*self.running)
         self.wait_cluster()
-        for node in self.nodes:
+        for node in lab.listed:
             self.assertEqual(sorted(path.split("/", 1)[1] for path in self.guests(node)),
                              ["lxc/201.conf", "qemu-server/200.conf"])
             for name in cut.acknowledged:
@@ -223,9 +314,9 @@ class PowerCuts(Renaming):
         if cut.disks[2]["/etc/hostname"].content != b"alpha\n" or "/etc/hostname.pvecm-new" in cut.disks[2]:
             wait_for("the advice", lambda: list(self.findings(2))[:1] == ["renamed/unfinished"], 60)
             (step,) = self.findings(2)["renamed/unfinished"]["remedy"]["steps"]
-            self.assertIn(step["command"], self.text(2))
-            lab.shell(2, step["command"] + " -yes")
-            self.assertEqual("renamed/reboot" in self.findings(2), lab.shell(2, "hostname") != NEW + "\n")
+            self.assertIn(step["command"], explanation(lab[2]))
+            lab[2].shell(step["command"] + " -yes")
+            self.assertEqual("renamed/reboot" in self.findings(2), lab[2].shell("hostname") != NEW + "\n")
             self.reboot()
         self.assert_named(NEW)
         self.wait_healthy()
@@ -233,12 +324,12 @@ class PowerCuts(Renaming):
     def play(self, count, device=False, renamed_host=False):
         self.build(count, device)
         if renamed_host:
-            self.lab.shell(2, "echo alpha >/etc/hostname")
+            self.lab[2].shell("echo alpha >/etc/hostname")
             self.reboot()
             self.start_proxmox()
         # With both directories, the files move one by one.
-        self.lab.shell(2, "mkdir -p " + power_cuts.WRITTEN + " /etc/pve/nodes/alpha/lxc" * device)
-        cuts = EveryStepRecorder(self.power, self.nodes[0]).record(
+        self.lab[2].shell("mkdir -p " + power_cuts.WRITTEN + " /etc/pve/nodes/alpha/lxc" * device)
+        cuts = EveryStepRecorder(self.power, self.lab.listed[0]).record(
             2, "pvecm rename alpha -yes" + " -from node2" * renamed_host)
         if count > 1:
             nameless = next(cut for cut in cuts if b"name: node2" not in cut.disks[2][CONF].content)

@@ -8,27 +8,27 @@ import tarfile
 import unittest
 
 import harness
-import machines
+from lab import ClusterTest
 from machines import CONF, KEY
 
 SECRET = "MayNotLeaveTheCluster"
 
 
-class Report(machines.MachinesTest):
+class Report(ClusterTest):
     def report(self, lab, node, *words):
         """What the command prints, and the archive's files by their path below its directory."""
-        lab.shell(node, "rm -f /run/report.tgz")
-        out = lab.pvecm(node, "report", "/run/report.tgz", *words)
-        self.assertEqual(lab.shell(node, "stat -c %a /run/report.tgz; find /run -name 'pvecm-report*'"), "600\n")
-        with tarfile.open(fileobj=io.BytesIO(base64.b64decode(lab.run(node, "base64", "/run/report.tgz")))) as tar:
+        lab[node].shell("rm -f /run/report.tgz")
+        out = lab[node].succeed("pvecm", "report", "/run/report.tgz", *words)
+        self.assertEqual(lab[node].shell("stat -c %a /run/report.tgz; find /run -name 'pvecm-report*'"), "600\n")
+        with tarfile.open(fileobj=io.BytesIO(base64.b64decode(lab[node].run("base64", "/run/report.tgz")))) as tar:
             return out, {each.name.split("/", 1)[1]: tar.extractfile(each).read().decode() for each in tar}
 
     def test_all_reachable_nodes_and_no_secret(self):
-        lab = self.machines(3)
-        lab.shell(1, "yes %s | head -c 256 >%s; chmod 400 %s" % (SECRET, KEY, KEY))
+        lab = self.machines(3, networks=1)
+        lab[1].shell("yes %s | head -c 256 >%s; chmod 400 %s" % (SECRET, KEY, KEY))
         lab.form()
-        lab.shell(1, "echo {0} >/etc/pve/priv/{0}; echo '# key: {0}' >>{1}".format(SECRET, CONF))
-        lab.stop_daemons(2, ["cfsd"])
+        lab[1].shell("echo {0} >/etc/pve/priv/{0}; echo '# key: {0}' >>{1}".format(SECRET, CONF))
+        lab[2].stop("cfsd")
         out, files = self.report(lab, 1)
         self.assertIn("node1: included\nnode2: included\nnode3: included\nWrote /run/report.tgz", out)
         for node in ("node1", "node2", "node3"):
@@ -43,8 +43,8 @@ class Report(machines.MachinesTest):
         self.assertNotIn(SECRET, repr(files))
 
         # Without any daemon on this node, and with a node that ssh does not reach.
-        lab.stop_daemons(2)
-        lab.shell(2, "ip route add unreachable 10.99.0.3")
+        lab[2].stop()
+        lab[2].shell("ip route add unreachable 10.99.0.3")
         out, files = self.report(lab, 2)
         self.assertRegex(out, "(?s)node3: missing: .*ssh root@node3")
         self.assertIn("node3: missing", files["summary.txt"])
@@ -52,31 +52,31 @@ class Report(machines.MachinesTest):
         self.assertEqual({path.split("/")[0] for path in self.report(lab, 1, "-local")[1]}, {"node1", "summary.txt"})
 
     def test_backslash_in_a_name(self):
-        lab = self.machines(1)
-        lab.run(1, "python3", "-c", r"import socket; socket.sethostname(r'new\node')")
+        lab = self.machines(1, networks=1)
+        lab[1].run("python3", "-c", r"import socket; socket.sethostname(r'new\node')")
         self.assertIn("new\\node/status.txt", self.report(lab, 1)[1])
 
     def test_no_escape_sequence_is_printed(self):
-        lab = self.machines(1)
-        lab.shell(1, "echo $'a\\e[2J' >/var/log/corosync/cfsd.log")
+        lab = self.machines(1, networks=1)
+        lab[1].shell("echo $'a\\e[2J' >/var/log/corosync/cfsd.log")
         self.assertEqual(self.report(lab, 1)[1]["node1/cfsd.log"], "a\\x1b[2J\n")
-        self.assertIn("Wrote /run/a\\x1b[2J.", lab.pvecm(1, "report", "/run/a\x1b[2J"))
+        self.assertIn("Wrote /run/a\\x1b[2J.", lab[1].succeed("pvecm", "report", "/run/a\x1b[2J"))
 
     def test_no_cluster_and_bad_input(self):
-        lab = self.machines(1)
-        self.assertRegex(lab.shell(1, "cd /run; pvecm report; ls"), r"(?s)none is known.*\nquorate-report-\d+.tar.gz\n")
+        lab = self.machines(1, networks=1)
+        self.assertRegex(lab[1].shell("cd /run; pvecm report; ls"), r"(?s)none is known.*\nquorate-report-\d+.tar.gz\n")
         for words, text in ((["/etc/hosts"], "name a new file"), (["/none/x"], "its directory does not exist"),
                             (["/etc/pve/x"], "is inside /etc/pve"), (["a", "b"], "name one file"),
                             (["-"], "is no file name")):
-            status, out, err = lab.attempt(1, "pvecm", "report", *words)
+            status, out, err = lab[1].attempt("pvecm", "report", *words)
             self.assertEqual((status, out), (255, ""))
             self.assertIn(text, err)
 
     @harness.long_only
     def test_frozen_daemons(self):
-        lab = self.machines(2)
+        lab = self.machines(2, networks=1)
         lab.form()
-        lab.shell(2, "kill -STOP $(pgrep -x cfsd) $(pgrep -x totemd)")
+        lab[2].shell("kill -STOP $(pgrep -x cfsd) $(pgrep -x totemd)")
         files = self.report(lab, 2)[1]
         self.assertIn("no result within", files["node2/files-status.json"])
         self.assertIn("Members[2]", files["node2/totemd.log"])

@@ -5,7 +5,8 @@ import re
 import unittest
 
 import files
-import harness
+from corosync_conf import UDPU
+from lab import ClusterTest
 
 NODES = 8
 # Counts the multicast frames that arrive in datagrams of their own: byte 3 of a frame is its type.
@@ -13,25 +14,21 @@ COUNTER = ("add table inet count; add chain inet count in { type filter hook inp
            "add rule inet count in udp dport 5405 @th,88,8 1 counter")
 
 
-class Riders(files.FilesTest):
+class Riders(ClusterTest):
     def stat(self, node, name):
-        return int(self.lab.tool(node, "corosync-cmapctl", "-m", "stats", "-g", "stats.srp." + name).split()[-1])
+        return int(self.lab[node].tool("corosync-cmapctl", "-m", "stats", "-g", "stats.srp." + name).split()[-1])
 
     def share_that_came_alone(self):
         """Of the messages that node 2 receives while node 1 writes."""
-        self.lab = self.cluster([harness.OURS] * NODES, token=3000)
-        self.lab.start()
-        self.lab.wait_members(self.lab.nodes(), 30)
-        for node in self.lab.nodes():
-            self.start(node)
-        self.wait_writable(self.lab.nodes())
-        self.lab.run(2, "nft", COUNTER)
+        lab = self.ring(NODES, UDPU, token=3000, seconds=30)
+        lab.mount()
+        lab[2].run("nft", COUNTER)
         before = self.stat(2, "mcast_rx")
-        self.lab.run(1, "sh", "-c", "for i in $(seq 100); do echo $i; done >>%s/log" % files.MOUNT, timeout=60)
+        lab[1].run("sh", "-c", "for i in $(seq 100); do echo $i; done >>%s/log" % files.MOUNT, timeout=60)
         received = self.stat(2, "mcast_rx") - before
-        alone = int(re.search(r"packets (\d+)", self.lab.run(2, "nft", "list table inet count")).group(1))
+        alone = int(re.search(r"packets (\d+)", lab[2].run("nft", "list table inet count")).group(1))
         self.assertGreater(received, 100 * (NODES - 1))
-        self.assertEqual(self.read(NODES, "log").split(), [str(i) for i in range(1, 101)])
+        self.assertEqual(lab[NODES].read("log").split(), [str(i) for i in range(1, 101)])
         return alone / received
 
     # On a busy machine the answers come far apart, and more of them are alone on their rotation.

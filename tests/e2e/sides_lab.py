@@ -1,123 +1,83 @@
 """Machines with a corosync.conf as Proxmox VE writes it, for stories in which at most one side may have quorum."""
 
+import dataclasses
 import re
 import time
 from collections.abc import Sequence
 
-import changes
 import harness
-from harness import wait_for
-from machines import CONF, KEY, SHARED_CONF
+import machines
+from changes import assert_one_cluster
+from corosync_conf import PROXMOX, Conf
+from harness import checks, wait_for
+from lab import Cluster, ClusterTest, listed
+from node import Node
 
-NODE = """  node {
-    name: node{0}
-    nodeid: {0}
-    quorum_votes: 1
-    ring0_addr: 10.99.0.{0}
-    ring1_addr: 10.99.1.{0}
-  }
-"""
-FILE = """logging {
-  debug: off
-  to_syslog: yes
-}
-
-nodelist {
-%s}
-
-quorum {
-%s  provider: corosync_votequorum
-}
-
-system {
-  sched_rr: no
-}
-
-totem {
-  cluster_name: lab
-  config_version: 1
-  interface {
-    linknumber: 0
-  }
-  interface {
-    linknumber: 1
-  }
-  ip_version: ipv4-6
-  link_mode: passive
-  secauth: on
-  transport: knet
-  version: 2
-}
-"""
 # Longer than cfsd puts off a reload, and than the nodes take to compare their files.
 WATCH_SECONDS = 10
 
 
-def proxmox_file(count: int, options: Sequence[str]) -> str:
-    return FILE % ("".join(NODE.replace("{0}", str(node)) for node in range(1, count + 1)),
-                   "".join("  %s\n" % option for option in [*options, "files_follow_quorum: yes"]))
+def proxmox_conf(*options: str) -> Conf:
+    """With these lines in the section quorum."""
+    return dataclasses.replace(PROXMOX, quorum="\n".join([*options, "files_follow_quorum: yes"]))
 
 
-def listed(nodes: Sequence[int]) -> str:
-    return ",".join(map(str, nodes))
+def proxmox_machines(test: ClusterTest, count: int, *options: str, spare: int = 0) -> Cluster:
+    """`count` nodes that are still off, with these lines in the section quorum, and `spare` other machines."""
+    lab = test.configured(count, proxmox_conf(*options), ssh=True, spare=spare)
+    for node in lab.listed:
+        node.spawn("quorum", harness.client("quorum_watch"))
+    return lab
 
 
-class SidesTest(changes.ChangeTest):
-    def install(self, count: int, *options: str, spare: int = 0) -> None:
-        """`count` nodes that are still off, with these lines in the section quorum, and `spare` other machines."""
-        self.lab = self.machines(count + spare, networks=2)
-        self.nodes = list(range(1, count + 1))
-        for node in self.nodes:
-            self.lab.write(node, CONF, proxmox_file(count, options))
-            self.lab.write(node, KEY, "quorate test key " * 16, "400")
-            self.lab.lab("start", str(node), "quorum%d" % node, harness.client("quorum_watch"))
+def form_cluster(lab: Cluster, *nodes: int) -> None:
+    """Starts cfsd once the ring is complete, so that the nodes have one history whatever their file allows."""
+    for node in nodes:
+        lab[node].totemd.start()
+    lab.wait_members(nodes, 60)
+    for node in nodes:
+        lab[node].cfsd.start()
+    lab.wait_writable(nodes, 60)
+    lab.wait_shared_conf(30)
+    assert_one_cluster(lab, nodes)
 
-    def form(self, *nodes: int) -> None:
-        """Starts cfsd once the ring is complete, so that the nodes have one history whatever their file allows."""
-        for node in nodes:
-            self.lab.start_daemons(node, ["totemd"])
-        self.lab.wait_members(nodes, 60)
-        for node in nodes:
-            self.lab.start_daemons(node, ["cfsd"])
-        self.lab.wait_writable(nodes, 60)
-        wait_for("the cluster's corosync.conf", lambda: self.lab.attempt(1, "test", "-e", SHARED_CONF)[0] == 0, 30)
-        self.assert_one_cluster(nodes)
 
-    def boot(self, *nodes: int) -> None:
-        for node in nodes:
-            self.lab.start_daemons(node)
-        for node in nodes:
-            wait_for("totemd on node%d" % node, lambda: self.lab.members(node), 60)
-            self.lab.shell(node, """test -d /etc/corosync/qdevice || exit 0
-                mkdir -p /run/corosync-qdevice
-                setsid --fork corosync-qdevice -f </dev/null >>/var/log/corosync/qdevice.log 2>&1""")
+def start_services(lab: Cluster, *nodes: int) -> None:
+    """Unlike a boot, this does not wait for /etc/pve."""
+    for node in nodes:
+        lab[node].start()
+    for node in nodes:
+        wait_for("totemd on node%d" % node, lambda: lab[node].members(), 60)
+        machines.start_device(lab[node])
 
-    def power_off(self, *machines: int) -> None:
-        for machine in machines:
-            self.lab.stop_daemons(machine, ["totemd", "cfsd", "corosync-qdevic", "corosync-qnetd"], "KILL")
 
-    def cut(self, *sides: Sequence[int]) -> None:
-        self.lab.lab("partition", *map(listed, sides))
+def kill_services(lab: Cluster, *machines: int) -> None:
+    for machine in machines:
+        lab[machine].kill("totemd", "cfsd", "corosync-qdevice", "corosync-qnetd")
 
-    def events(self, node: int) -> str:
-        """All that a client of votequorum has been told there."""
-        return str(self.lab.log_of("quorum%d" % node))
 
-    def wait_ring(self, nodes: Sequence[int]) -> None:
-        """With quorum or without."""
-        for node in nodes:
-            wait_for("node%d in a ring of %s" % (node, nodes),
-                     lambda: re.findall(r"members (\S+)\n", self.events(node))[-1:] == [listed(nodes)], 60)
+def quorum_events(node: Node) -> str:
+    """All that a client of votequorum has been told there."""
+    return node.log_of("quorum")
 
-    def write(self, node: int, name: str) -> None:
-        wait_for("a write on node%d" % node,
-                 lambda: self.lab.attempt(node, "sh", "-c", "echo %d >/etc/pve/%s" % (node, name))[0] == 0, 60)
 
-    def assert_stays_without_quorum(self, nodes: Sequence[int]) -> None:
-        """From the moment when they are a ring of their own."""
-        self.wait_ring(nodes)
-        time.sleep(WATCH_SECONDS)
-        for node in nodes:
-            since_others = re.split(r"members (?!%s\n)" % listed(nodes), self.events(node))[-1]
-            self.assertNotIn("quorate yes", since_others, "node%d has had quorum" % node)
-            self.assertNotEqual(self.lab.attempt(node, "touch", "/etc/pve/refused")[0], 0)
+def wait_ring(lab: Cluster, nodes: Sequence[int]) -> None:
+    """With quorum or without."""
+    for node in nodes:
+        wait_for("node%d in a ring of %s" % (node, nodes), lambda: re.findall(
+            r"members (\S+)\n", quorum_events(lab[node]))[-1:] == [listed(nodes)], 60)
+
+
+def write_until_done(node: Node, name: str) -> None:
+    wait_for("a write on node%d"
+             % node, lambda: node.attempt("sh", "-c", "echo %d >/etc/pve/%s" % (node, name))[0] == 0, 60)
+
+
+def assert_stays_without_quorum(lab: Cluster, nodes: Sequence[int]) -> None:
+    """From the moment when they are a ring of their own."""
+    wait_ring(lab, nodes)
+    time.sleep(WATCH_SECONDS)
+    for node in nodes:
+        since_others = re.split(r"members (?!%s\n)" % listed(nodes), quorum_events(lab[node]))[-1]
+        checks.assertNotIn("quorate yes", since_others, "node%d has had quorum" % node)
+        checks.assertNotEqual(lab[node].attempt("touch", "/etc/pve/refused")[0], 0)

@@ -13,9 +13,13 @@ import time
 import unittest
 
 import harness
-import slow_disk_lab
+from corosync_conf import KNET
 from files import DATABASE, MOUNT
-from slow_disk_lab import FOR_EVER
+from lab import ClusterTest
+from node import Daemon
+from proxmox_lab import OPTION, add_guest
+from slow_disk_lab import (FOR_EVER, SLOW, assert_all_writes_stay, counted, end_stall, kill_and_lose_backlog,
+                           longest_gap, renewals, run_load, syncs_take, writes_go_on)
 
 NODES = [1, 2, 3, 4, 5]
 SAFE_GAP = 45  # HA's watchdog fires after 60 s
@@ -33,18 +37,11 @@ echo both state $(du -skc /var/lib/pve-cluster /var/lib/corosync | tail -1 | cut
 SCRUB = "touch -c {0}; ls -l /proc/$(pgrep -ox cfsd)/fd 2>/dev/null | grep ' {0}$' | wc -l".format(DATABASE)
 
 
-class Soak(slow_disk_lab.SlowDiskTest):
-    def start(self, node):
-        """The history reaches its limit early in the run."""
-        super().start(node, "--history-mib", "1")
-
-    def written(self, node):
-        return super().written(node) - self.removed[node]
-
+class Soak(ClusterTest):
     # Each fault yields while it lasts.
 
     def cut_off(self, node):
-        self.lab.lab("partition", str(node), ",".join(str(other) for other in NODES if other != node))
+        self.lab.partition([node], [other for other in NODES if other != node])
         yield
 
     def one_way_cut(self, node):
@@ -62,27 +59,27 @@ class Soak(slow_disk_lab.SlowDiskTest):
         self.lab.lab("network", network, "link", str(node), "up")
 
     def cfsd_ends(self, node):
-        self.draw.choice([self.kill, self.stop])(node)
+        self.draw.choice([Daemon.kill, Daemon.stop])(self.lab[node].cfsd)
         yield
-        self.start(node)
+        self.lab[node].mount()
 
     def totemd_ends(self, node):
-        self.draw.choice([self.lab.kill, self.lab.stop])(node)
+        self.draw.choice([Daemon.kill, Daemon.stop])(self.lab[node].totemd)
         yield
-        self.lab.start(node)
+        self.lab[node].totemd.start()
 
     def freeze(self, node):
-        senders = self.draw.sample([self.signal, self.lab.signal], self.draw.randint(1, 2))
+        senders = self.draw.sample([self.lab[node].cfsd.signal, self.lab[node].totemd.signal], self.draw.randint(1, 2))
         for send in senders:
-            send(node, signal.SIGSTOP)
+            send(signal.SIGSTOP)
         yield
         for send in senders:
-            send(node, signal.SIGCONT)
+            send(signal.SIGCONT)
 
     def power_cut(self, node):
-        self.cut_power(node)
+        kill_and_lose_backlog(self.lab, node)
         yield
-        self.boot(node)
+        self.lab[node].boot()
 
     def one_round(self):
         draw, began = self.draw, harness.now()
@@ -93,7 +90,7 @@ class Soak(slow_disk_lab.SlowDiskTest):
         times, seconds = draw.choice([(1, 15), (1, 70), (4, 2), (4, 6)])
         print("%d times %d s of %s; syncs of %d ms on %s" % (
             times, seconds, {node: kind.__name__ for node, kind in sick.items()}, ms, slow), flush=True)
-        self.syncs_take(ms, *slow)
+        syncs_take(self.lab, ms, *slow)
         for _ in range(times):
             time.sleep(draw.uniform(1, 4))
             faults = [kind(node) for node, kind in sick.items()]
@@ -102,35 +99,39 @@ class Soak(slow_disk_lab.SlowDiskTest):
             time.sleep(seconds)
             for fault in faults:
                 next(fault, None)
-            self.lab.lab("heal")
+            self.lab.heal()
         healed = harness.now()
-        self.wait_status(NODES, 60, writable=True, synced=NODES)
+        self.lab.wait_status(NODES, 60, writable=True, synced=NODES)
         for role in "agent", "statistics":
-            harness.wait_for(role + " on all nodes",
-                             lambda: all(self.renewals(node, role)[-1] > healed for node in NODES), 30)
-        self.end_stall(*slow)
-        self.writes_go_on(NODES)
-        return self.longest_gap(set(NODES) - set(sick), began)
+            harness.wait_for(role + " on all nodes", lambda: all(renewals(self.lab[node], role)[-1] > healed
+                                                                 for node in NODES), 30)
+        end_stall(self.lab, *slow)
+        writes_go_on(self.lab, NODES)
+        return longest_gap(self.lab, set(NODES) - set(sick), began)
 
     def check_and_remove_files(self):
         """Each file is checked on all nodes after every round, until it is three minutes old."""
-        self.assert_all_writes_stay()
+        assert_all_writes_stay(self.lab, self.removed)
         for node in NODES:
-            self.removed[node].update(self.lab.run(
-                1, "find", "%s/nodes/node%d/count" % (MOUNT, node), "-ignore_readdir_race", "-type", "f",
-                "-mmin", "+3", "-printf", "%f\\n", "-delete").split())
+            self.removed[node].update(self.lab[1].run("find", "%s/nodes/node%d/count" % (MOUNT, node),
+                                                      "-ignore_readdir_race", "-type", "f",
+                                                      "-mmin", "+3", "-printf", "%f\\n", "-delete").split())
 
     def scrub(self):
         """The first scrub takes memory and descriptors for good, and by itself comes only after an hour.
 
         cfsd also scrubs a database that another process has touched. It misses a touch during one of its writes."""
         for node in NODES:
-            harness.wait_for("a scrub on node %d" % node, lambda: int(self.shell(node, SCRUB)) > 1, 60)
+            harness.wait_for("a scrub on node %d" % node, lambda: int(self.lab[node].run("sh", "-ec", SCRUB)) > 1, 60)
 
     def test_soak(self):
         self.draw, self.removed = random.Random(harness.seed()), collections.defaultdict(set)
-        self.begin(len(NODES))
-        self.run_load("scheduler", "statistics")
+        lab = self.configured(len(NODES), KNET, quorum=OPTION, **SLOW)
+        for node in lab:
+            node.cfsd.words = ["--history-mib", "1"]  # the history reaches its limit early in the run
+        lab.bring_up()
+        add_guest(lab, *lab)
+        run_load(lab, "scheduler", "statistics")
         usage, gaps = collections.defaultdict(list), []
         end = harness.now() + 60 * float(os.environ.get("SOAK_MINUTES", "60"))
         while harness.now() < end:
@@ -139,12 +140,13 @@ class Soak(slow_disk_lab.SlowDiskTest):
             self.scrub()
             self.check_and_remove_files()
             for node in NODES:
-                for daemon, what, value in map(str.split, self.shell(node, "exec 2>/dev/null; " + USAGE).splitlines()):
+                for daemon, what, value in map(str.split,
+                                               lab[node].run("sh", "-ec", "exec 2>/dev/null; " + USAGE).splitlines()):
                     usage[node, daemon, what].append(int(value))
             print("  gap %.1f s; node 1: %s" % (gaps[-1], ", ".join(
                 "%s %s %d" % (*key[1:], values[-1]) for key, values in usage.items() if key[0] == 1)), flush=True)
-        harness.record("soak", "%d rounds" % len(gaps), "longest gap %.1f s, %d files checked" % (
-            max(gaps), sum(len(self.written(node) | self.removed[node]) for node in NODES)))
+        harness.record("soak", "%d rounds" % len(gaps), "longest gap %.1f s, %d files checked"
+                       % (max(gaps), sum(len(counted(lab[node]) | self.removed[node]) for node in NODES)))
         third = max(len(gaps) // 3, 1)
         for (node, daemon, what), values in usage.items():
             before, last = max(values[:-third]), statistics.median(values[-third:])

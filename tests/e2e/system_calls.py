@@ -31,16 +31,16 @@ def per_hop(cluster, node, seconds, all_threads=True):
     """(hops, {name of the thread: {call: how often for each hop}}) of the daemon of `node`.
 
     Of its protocol thread alone it disturbs less."""
-    pid = str(cluster.pid(node))
+    pid = str(cluster[node].totemd.pid())
     path = os.path.join(cluster.state, "log", "calls%d" % node)
-    cluster.run(node, "timeout", "-s", "INT", str(seconds), "strace", "-qq", "-v", "-xx", "-s",
-                "4", "-e", "signal=none", "-o", path, "-p", pid, *(["-f"] if all_threads else []),
-                check=False, timeout=seconds + 30)
+    cluster[node].run("timeout", "-s", "INT", str(seconds), "strace", "-qq", "-v", "-xx", "-s",
+                      "4", "-e", "signal=none", "-o", path, "-p", pid, *(["-f"] if all_threads else []),
+                      check=False, timeout=seconds + 30)
     with open(path) as trace:
         hops, calls = count(trace.read())
     by_name = collections.defaultdict(collections.Counter)  # threads may share theirs
     for thread, table in calls.items():
         comm = "/proc/%s/task/%s/comm" % (pid, thread or pid)
-        by_name[cluster.run(node, "cat", comm).strip()].update(table)
+        by_name[cluster[node].run("cat", comm).strip()].update(table)
     return hops, {name: {call: number / max(1, hops) for call, number in table.items()}
                   for name, table in by_name.items()}

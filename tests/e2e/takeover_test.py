@@ -8,7 +8,9 @@ import unittest
 import files
 import harness
 import pmxcfs_db
+from corosync_conf import UDPU
 from files import STATE
+from lab import ClusterTest
 
 NODES = (1, 2, 3)
 CONFIG_DB = STATE + "/config.db"
@@ -27,97 +29,99 @@ DAMAGE = [("DELETE FROM tree", "all its rows are gone"),
           (NESTED, "a path may have 4096 bytes")]
 
 
-class Takeover(files.FilesTest):
+class Takeover(ClusterTest):
     def give_config_db(self, node, more):
         path = os.path.join(self.lab.state, "config%d.db" % node)
         pmxcfs_db.write(path, [("corosync.conf", self.lab.conf().encode()), (GUEST, b"memory: 512\n"),
                                ("nodes/node2/qemu-server/101.conf", b""), ("priv/key", bytes(range(256)) * 800),
                                *more])
-        self.shell(node, "mkdir -p %s && cp %s %s" % (STATE, path, CONFIG_DB))
+        self.lab[node].shell("mkdir -p %s && cp %s %s" % (STATE, path, CONFIG_DB))
 
     def take_over(self):
-        self.lab = self.cluster([harness.OURS] * len(NODES))
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.start()
+        lab = self.configured([harness.OURS] * len(NODES), UDPU)
+        lab.start_ring()
         self.give_config_db(1, [("storage.cfg", b"stale\n")])
         for node in (2, 3):
             self.give_config_db(node, [("storage.cfg", b"newest\n"), ("user.cfg", b"anna\n")])
         for node in NODES:
-            self.start(node)
-            self.assertIn("imported %s: " % CONFIG_DB, self.log(node))
-        self.wait_status(NODES, 30, writable=True, synced=list(NODES))
-        self.assertEqual([self.read(node, "storage.cfg") for node in NODES], ["newest\n"] * 3)
-        self.pvecm(1, "conflict", "restore", "-to", "/run/saved")
-        self.assertEqual(self.shell(1, "cat /run/saved/storage.cfg"), "stale\n")
-        self.pvecm(1, "conflict", "dismiss", "-yes")
+            lab[node].mount()
+            self.assertIn("imported %s: " % CONFIG_DB, lab[node].cfsd.log())
+        lab.wait_status(NODES, 30, writable=True, synced=list(NODES))
+        self.assertEqual([lab[node].read("storage.cfg") for node in NODES], ["newest\n"] * 3)
+        lab[1].pvecm("conflict", "restore", "-to", "/run/saved")
+        self.assertEqual(lab[1].run("sh", "-ec", "cat /run/saved/storage.cfg"), "stale\n")
+        lab[1].pvecm("conflict", "dismiss", "-yes")
 
     def back_up_and_restore(self):
-        self.shell(1, "cd /etc/pve && chmod 600 user.cfg && mkdir hidden open && chmod 700 hidden")
-        before = self.shell(1, LISTING)
-        self.assertEqual(json.loads(self.pvecm(1, "backup", "/run/backup.db", "-json"))["entries"], 14)
-        self.assertEqual(self.shell(1, "stat -c %a /run/backup.db*"), "600\n")
-        self.assertIn("-force replaces it", self.pvecm(1, "backup", "/run/backup.db", status=255))
-        self.assertIn("is inside /etc/pve", self.pvecm(1, "backup", "/etc/pve/backup.db", status=255))
-        self.spread(1, 2)
-        self.shell(2, "cd /etc/pve && echo bad >storage.cfg && rm -r priv/key user.cfg hidden && mkdir -p user.cfg/x "
-                      "&& chmod 700 open && mv %s nodes/node2/qemu-server/" % GUEST)
-        self.spread(2, 1)
-        damaged = self.shell(1, LISTING)
-        self.assertIn("replace: /etc/pve/storage.cfg", self.pvecm(1, "restore", "/run/backup.db", "-dry-run"))
-        self.assertIn("nothing was restored", self.pvecm(1, "restore", "/run/backup.db", status=255))
-        self.assertEqual(self.shell(1, LISTING), damaged)
-        self.assertEqual(self.shell(1, "%s restore /run/backup.db storage.cfg -yes 2>/dev/null" % harness.PVECM),
-                         "replaced: /etc/pve/storage.cfg\n")
+        self.lab[1].run("sh", "-ec", "cd /etc/pve && chmod 600 user.cfg && mkdir hidden open && chmod 700 hidden")
+        before = self.lab[1].run("sh", "-ec", LISTING)
+        self.assertEqual(json.loads(self.lab[1].pvecm("backup", "/run/backup.db", "-json"))["entries"], 14)
+        self.assertEqual(self.lab[1].run("sh", "-ec", "stat -c %a /run/backup.db*"), "600\n")
+        self.assertIn("-force replaces it", self.lab[1].pvecm("backup", "/run/backup.db", status=255))
+        self.assertIn("is inside /etc/pve", self.lab[1].pvecm("backup", "/etc/pve/backup.db", status=255))
+        self.lab.spread(1, 2)
+        self.lab[2].run("sh", "-ec",
+                        "cd /etc/pve && echo bad >storage.cfg && rm -r priv/key user.cfg hidden && mkdir -p user.cfg/x "
+                        "&& chmod 700 open && mv %s nodes/node2/qemu-server/" % GUEST)
+        self.lab.spread(2, 1)
+        damaged = self.lab[1].run("sh", "-ec", LISTING)
+        self.assertIn("replace: /etc/pve/storage.cfg", self.lab[1].pvecm("restore", "/run/backup.db", "-dry-run"))
+        self.assertIn("nothing was restored", self.lab[1].pvecm("restore", "/run/backup.db", status=255))
+        self.assertEqual(self.lab[1].run("sh", "-ec", LISTING), damaged)
+        self.assertEqual(self.lab[1].run("sh", "-ec", "%s restore /run/backup.db storage.cfg -yes 2>/dev/null"
+                                         % harness.PVECM), "replaced: /etc/pve/storage.cfg\n")
         for directory, path in (("/etc/pve/priv", "key"), ("/etc/pve/nodes", "../priv/key"), ("/run", "priv/key"),
                                 ("/etc/pve/nodes", "priv/key")):
-            self.assertEqual(self.shell(1, "cd %s; %s/pvecm restore /run/backup.db %s -dry-run" % (
-                directory, harness.BIN, path)), "create: /etc/pve/priv/key\n")
+            self.assertEqual(self.lab[1].run("sh", "-ec", "cd %s; %s/pvecm restore /run/backup.db %s -dry-run"
+                                             % (directory, harness.BIN, path)), "create: /etc/pve/priv/key\n")
         for path in ".", "./priv/key", "y/..":
-            self.assertIn("is not in the backup", self.shell(
-                1, "cd /etc/pve/user.cfg/x; ! %s/pvecm restore /run/backup.db %s -yes 2>&1" % (harness.BIN, path)))
-        self.assertIn("chmod g+r /etc/pve/open\n", self.pvecm(1, "restore", "/run/backup.db", typed="yes\n"))
-        self.shell(1, "chmod g+r /etc/pve/open")
-        harness.wait_for("the restored files on node 3", lambda: self.shell(3, LISTING) == before, 10)
-        self.assertIn("nothing to restore", self.pvecm(1, "restore", "/run/backup.db"))
-        self.pvecm(1, "restore", "/run/backup.db", "qemu-server/100.conf", "-to", "/run/extracted")
-        self.assertEqual(self.shell(1, "cat /run/extracted/" + GUEST), "memory: 512\n")
+            self.assertIn("is not in the backup", self.lab[1].run(
+                "sh", "-ec",
+                "cd /etc/pve/user.cfg/x; ! %s/pvecm restore /run/backup.db %s -yes 2>&1" % (harness.BIN, path)))
+        self.assertIn("chmod g+r /etc/pve/open\n", self.lab[1].pvecm("restore", "/run/backup.db", typed="yes\n"))
+        self.lab[1].run("sh", "-ec", "chmod g+r /etc/pve/open")
+        harness.wait_for("the restored files on node 3", lambda: self.lab[3].run("sh", "-ec", LISTING) == before, 10)
+        self.assertIn("nothing to restore", self.lab[1].pvecm("restore", "/run/backup.db"))
+        self.lab[1].pvecm("restore", "/run/backup.db", "qemu-server/100.conf", "-to", "/run/extracted")
+        self.assertEqual(self.lab[1].run("sh", "-ec", "cat /run/extracted/" + GUEST), "memory: 512\n")
 
     def refuse_damaged_backups(self):
-        before = self.shell(1, LISTING)
+        before = self.lab[1].run("sh", "-ec", LISTING)
         for sql, error in DAMAGE:
-            self.shell(1, "mkdir -p /run/bad; cp /run/backup.db /run/bad/config.db")
-            self.lab.run(1, "python3", "-c", "import sqlite3, sys; "
-                         "sqlite3.connect('/run/bad/config.db').executescript(sys.argv[1])", sql)
-            self.assertIn(error, self.pvecm(1, "restore", "/run/bad/config.db", "-yes", status=255))
-            self.assertEqual(self.shell(1, LISTING), before)
-        self.assertIn(error, self.shell(1, "! %s --database /run/bad/cfs.db --import-pmxcfs 2>&1" % files.CFSD))
+            self.lab[1].shell("mkdir -p /run/bad; cp /run/backup.db /run/bad/config.db")
+            self.lab[1].run("python3", "-c", "import sqlite3, sys; "
+                            "sqlite3.connect('/run/bad/config.db').executescript(sys.argv[1])", sql)
+            self.assertIn(error, self.lab[1].pvecm("restore", "/run/bad/config.db", "-yes", status=255))
+            self.assertEqual(self.lab[1].run("sh", "-ec", LISTING), before)
+        self.assertIn(error,
+                      self.lab[1].run("sh", "-ec", "! %s --database /run/bad/cfs.db --import-pmxcfs 2>&1" % files.CFSD))
 
     def catch_up_without_a_copy(self):
-        self.stop(3)
-        self.write(1, "missed", "x")
-        self.start(3)
-        self.wait_status(NODES, 30, writable=True, synced=list(NODES))
-        self.assertEqual(self.read(3, "missed"), "x")
+        self.lab[3].cfsd.stop()
+        self.lab[1].write("missed", "x")
+        self.lab[3].mount()
+        self.lab.wait_status(NODES, 30, writable=True, synced=list(NODES))
+        self.assertEqual(self.lab[3].read("missed"), "x")
         for node in NODES:
-            self.assertNotIn("cfs.db", self.shell(node, "ls %s/backup" % STATE))
+            self.assertNotIn("cfs.db", self.lab[node].run("sh", "-ec", "ls %s/backup" % STATE))
 
     def hand_back_and_return(self):
-        before = self.shell(1, LISTING)
+        before = self.lab[1].run("sh", "-ec", LISTING)
         for node in NODES:
-            self.stop(node)
+            self.lab[node].cfsd.stop()
         for node in NODES:
             self.assertIn('"/user.cfg": pmxcfs does not keep its chmod',
-                          self.lab.run(node, files.CFSD, "--export-pmxcfs", CONFIG_DB))
-        self.assertEqual(len({self.shell(node, "sha256sum " + CONFIG_DB) for node in NODES}), 1)
+                          self.lab[node].run(files.CFSD, "--export-pmxcfs", CONFIG_DB))
+        self.assertEqual(len({self.lab[node].run("sh", "-ec", "sha256sum " + CONFIG_DB) for node in NODES}), 1)
         for node in NODES:
-            self.lab.run(node, "python3", "-c", "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript("
-                         "'UPDATE tree SET version = version + 1 WHERE inode = 0')", CONFIG_DB)
+            self.lab[node].run("python3", "-c", "import sqlite3, sys; sqlite3.connect(sys.argv[1]).executescript("
+                               "'UPDATE tree SET version = version + 1 WHERE inode = 0')", CONFIG_DB)
             if node == 1:  # the others import it by themselves
-                self.lab.run(node, files.CFSD, "--import-pmxcfs")
-            self.start(node)
-            self.assertIn("cfs.db.replaced.", self.shell(node, "ls %s/backup" % STATE))
-        self.wait_writable(NODES)
-        self.assertEqual(self.shell(2, LISTING), before)
+                self.lab[node].run(files.CFSD, "--import-pmxcfs")
+            self.lab[node].mount()
+            self.assertIn("cfs.db.replaced.", self.lab[node].run("sh", "-ec", "ls %s/backup" % STATE))
+        self.lab.wait_writable(NODES, 20)
+        self.assertEqual(self.lab[2].run("sh", "-ec", LISTING), before)
 
     def test_there_and_back(self):
         self.take_over()
@@ -128,16 +132,15 @@ class Takeover(files.FilesTest):
 
     def test_config_db_has_each_change_within_seconds(self):
         """With the pause between exports, it would lack each for over 20 s."""
-        self.lab = self.cluster([harness.OURS])
-        self.addCleanup(self.show_cfsd_logs, self.lab)
-        self.lab.start()
+        lab = self.configured(1, UDPU)
+        lab.start_ring()
         self.give_config_db(1, [("nodes/node1/lxc/%d.conf" % guest, b"x" * 500) for guest in range(200, 500)])
-        self.start(1)
-        self.wait_writable([1])
+        lab[1].mount()
+        lab.wait_writable([1], 20)
         for change in range(20 if harness.FULL else 3):
-            self.write(1, "storage.cfg", "change %d" % change)
-            harness.wait_for("change %d in config.db" % change, lambda: self.lab.run(
-                1, "grep", "-ls", "change %d" % change, CONFIG_DB, check=False), 10)
+            lab[1].write("storage.cfg", "change %d" % change)
+            harness.wait_for("change %d in config.db" % change, lambda: lab[1].run(
+                "grep", "-ls", "change %d" % change, CONFIG_DB, check=False), 10)
 
 
 if __name__ == "__main__":

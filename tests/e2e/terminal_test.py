@@ -4,16 +4,17 @@
 import re
 import unittest
 
-import harness
+from corosync_conf import KNET
 from harness import PVECM, wait_for
+from lab import ClusterTest
 
 RED = r"\x1b\[31m"
 
 
-class Terminal(harness.LabTest):
+class Terminal(ClusterTest):
     def tmux(self, *words):
-        return self.lab.run(1, "env", "-u", "NO_COLOR", "SHELL=/bin/sh", "tmux", "-f", "/dev/null",
-                            "-S", "/run/terminal-test", *words)
+        return self.lab[1].run("env", "-u", "NO_COLOR", "SHELL=/bin/sh", "tmux", "-f", "/dev/null",
+                               "-S", "/run/terminal-test", *words)
 
     def open(self, name, command, width=80):
         self.tmux("new-session", "-d", "-s", name, "-x", str(width), "-y", "24", command + "; exec sleep 600")
@@ -29,18 +30,16 @@ class Terminal(harness.LabTest):
             print(capture().rstrip())
 
     def test_a_bad_link_is_found(self):
-        lab = self.lab = self.cluster([harness.OURS] * 3, transport="knet", secauth=True, token=None, networks=2)
-        lab.start()
-        lab.wait_members(lab.nodes(), 30)
+        lab = self.ring(3, KNET, seconds=30)
         self.open("live", PVECM + " status -watch")
         self.assertNotRegex(self.screen("live", r"(\d +node[23] +member( +up \S+ ms){2} *\n){2}"), RED + r"\d")
         self.open("sound", PVECM + " status")
         self.screen("sound", r"Links: +link 0 up; link 1 up *\nFiles: .*\n.*Health: .*\n.*pvecm status -watch\s*$")
-        self.assertNotRegex(lab.run(1, PVECM, "status"), "Links:|-watch")
+        self.assertNotRegex(lab[1].run(PVECM, "status"), "Links:|-watch")
 
         # As on a busy machine. With these problems, a narrow terminal has no room for the whole list and the table.
         for node in 1, 2:
-            lab.run(node, "sh", "-c", "kill -STOP $0; sleep 1.2; kill -CONT $0", str(lab.pid(node)))
+            lab[node].run("sh", "-c", "kill -STOP $0; sleep 1.2; kill -CONT $0", str(lab[node].totemd.pid()))
         self.screen("live", "was paused")
         lab.lab("network", "1", "firewall", "1", "3")
         self.screen("live", RED + r"3 +node3 +member +up .* down")
@@ -56,10 +55,10 @@ class Terminal(harness.LabTest):
         self.open("links", PVECM + " link status")
         self.screen("links", r"1 +node2 +up .*\n" + RED + r"1 +node3 +down(?s:.*)do not reach node3")
 
-        for node in lab.nodes():
-            lab.write(node, "/etc/corosync/corosync.conf", lab.conf().replace("nodeid: 3", "nodeid: 3\nasleep: yes"))
-        lab.tool(1, "corosync-cfgtool", "-R", check=True)
-        lab.stop(3)
+        for node in lab:
+            node.write("/etc/corosync/corosync.conf", lab.conf().replace("nodeid: 3", "nodeid: 3\nasleep: yes"))
+        lab[1].tool("corosync-cfgtool", "-R", check=True)
+        lab[3].totemd.stop()
         self.assertNotRegex(self.screen("live", r"(?s)Asleep: node3.*\n3 +node3 +asleep"), RED + r"\d")
 
 

@@ -4,160 +4,166 @@ The device is Debian's corosync-qdevice and corosync-qnetd, with TLS.
 """
 
 import json
-import os
 import re
+import textwrap
 from collections.abc import Callable, Sequence
 
 import changes
 import harness
-import sides_lab
-from harness import wait_for
-from machines import CONF, KEY, SHARED_CONF, Machines
+from changes import assert_one_cluster
+from corosync_conf import PROXMOX
+from harness import checks, wait_for
+from lab import Cluster, ClusterTest
+from machines import CONF, KEY, SHARED_CONF
+from node import Node
+from proxmox_lab import LOAD
+from sides_lab import form_cluster, kill_services, proxmox_machines, quorum_events, write_until_done
 
 QDEVICE = "corosync-qdevic"  # the kernel keeps 15 characters of a program's name
 CERTIFICATES = "/etc/corosync/qdevice/net/nssdb"
-LOAD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "proxmox_load.py")
 LONGEST_WAIT = 20  # seconds, of a write
 NO_SSH = """add table inet wall; add counter inet wall ssh
     add chain inet wall in { type filter hook input priority 0; }
     add rule inet wall in tcp dport 22 counter name ssh reject with tcp reset"""
 
 
-def list_as_the_web_interface_does(lab: Machines, machine: int, member: int) -> None:
+def list_as_the_web_interface_does(lab: Cluster, machine: int, member: int) -> None:
     """Proxmox's join edits the cluster's file, and gives the machine that file and the key. It ignores the device."""
-    old = lab.run(member, "cat", SHARED_CONF)
-    text = old.replace("nodelist {\n", "nodelist {\n" + sides_lab.NODE.replace("{0}", str(machine)))
+    old = lab[member].read(SHARED_CONF)
+    text = old.replace("nodelist {\n", "nodelist {\n" + textwrap.indent(PROXMOX.node(machine), "  "))
     text = re.sub(r"config_version: \d+", "config_version: %d" % (changes.version_of(old) + 1), text)
-    lab.succeed(member, "sh", "-ec", "mkdir -p /etc/pve/nodes/node%d/qemu-server; cat >$0.new; mv $0.new $0" % machine,
-                SHARED_CONF, typed=text)
-    lab.write(machine, CONF, text)
-    lab.shell(machine, "scp -p %s:%s %s" % (lab.address(member), KEY, KEY))
+    lab[member].succeed("sh", "-ec", "mkdir -p /etc/pve/nodes/node%d/qemu-server; cat >$0.new; mv $0.new $0" % machine,
+                        SHARED_CONF, typed=text)
+    lab[machine].write(CONF, text)
+    lab[machine].shell("scp -p %s:%s %s" % (lab[member].address(), KEY, KEY))
 
 
-class ThirdVoteTest(sides_lab.SidesTest):
-    def begin(self, *options: str, count: int = 2, spare: int = 1) -> None:
-        """`count` nodes with these lines in the section quorum. The `spare` machines follow, and then qnetd's."""
-        self.install(count, *options, spare=spare + 1)
-        self.arbiter = count + spare + 1
-        self.form(*self.nodes)
-        for node in self.nodes:
-            self.lab.pvecm(node, "updatecerts")
-        changes.install_device_programs(self.lab)
-        changes.start_arbiter(self.lab, self.arbiter)
-        for machine in range(count + 1, self.arbiter):
-            self.lab.lab("start", str(machine), "quorum%d" % machine, harness.client("quorum_watch"))
-        self.lab.pvecm(1, "qdevice", "setup", self.lab.address(self.arbiter))
-        self.lab.run(self.arbiter, "nft", NO_SSH)
-        self.addCleanup(self.assert_no_ssh_to_qnetd)
-        self.assert_device_votes(self.nodes)
+def cluster_with_device(test: ClusterTest, *options: str, count: int = 2, spare: int = 1) -> Cluster:
+    """`count` nodes with these lines in the section quorum. The `spare` machines follow, and then qnetd's."""
+    lab = proxmox_machines(test, count, *options, spare=spare + 1)
+    lab.arbiter = count + spare + 1
+    form_cluster(lab, *lab.listed)
+    for node in lab.listed:
+        node.pvecm("updatecerts")
+    changes.install_device_programs(lab)
+    changes.start_arbiter(lab[lab.arbiter])
+    for machine in range(count + 1, lab.arbiter):
+        lab[machine].spawn("quorum", harness.client("quorum_watch"))
+    lab[1].pvecm("qdevice", "setup", lab[lab.arbiter].address())
+    lab[lab.arbiter].run("nft", NO_SSH)
+    test.addCleanup(assert_no_ssh_to_qnetd, lab)
+    assert_device_votes(lab, lab.listed)
+    return lab
 
-    def assert_no_ssh_to_qnetd(self) -> None:
-        self.assertIn("packets 0 ", self.lab.run(self.arbiter, "nft", "list counter inet wall ssh"), "ssh to qnetd")
 
-    def allow_ssh_to_qnetd(self) -> None:
-        self.assert_no_ssh_to_qnetd()
-        self.lab.run(self.arbiter, "nft", "flush chain inet wall in")
+def assert_no_ssh_to_qnetd(lab: Cluster) -> None:
+    checks.assertIn("packets 0 ", lab[lab.arbiter].run("nft", "list counter inet wall ssh"), "ssh to qnetd")
 
-    # ---- what the administrator does -----------------------------------------------------------
 
-    def pvecm(self, node: int, *words: str) -> str:
-        """Stdout and stderr of a command that must exit with 0. QUORATE_SHOW=1 prints them."""
-        began = harness.now()
-        status, out, err = self.lab.attempt(node, "pvecm", *words, timeout=300)
-        said = "node%d# pvecm %s\n%s%sexit %d after %.1f s" % (node, " ".join(words), out, err, status,
-                                                               harness.now() - began)
-        if os.environ.get("QUORATE_SHOW"):
-            print(said, flush=True)
-        self.assertEqual(status, 0, said)
-        return out + err
+def allow_ssh_to_qnetd(lab: Cluster) -> None:
+    assert_no_ssh_to_qnetd(lab)
+    lab[lab.arbiter].run("nft", "flush chain inet wall in")
 
-    def add(self, machine: int, member: int, *words: str) -> str:
-        """The machine's number becomes its node id."""
-        return self.pvecm(machine, "add", self.lab.address(member), "-nodeid", str(machine),
-                          *self.lab.links(machine), *words)
 
-    def delnode(self, node: int, member: int, *words: str) -> str:
-        return self.pvecm(member, "delnode", "node%d" % node, *words)
+def add_node(machine: Node, member: int, *words: str) -> str:
+    """The machine's number becomes its node id."""
+    return machine.pvecm("add", machine.lab[member].address(), "-nodeid", str(machine), *machine.links(),
+                         *words, timeout=300)
 
-    def delnode_leaves_device_paused(self, node: int, member: int, *words: str) -> None:
-        self.assertIn("The QDevice stays paused. To resume it, run: pvecm qdevice repair\n",
-                      self.delnode(node, member, *words))
 
-    def lose(self, node: int, rest: Sequence[int]) -> None:
-        """The node's power fails, and the rest go on writing."""
-        self.power_off(node)
-        self.lab.wait_members(rest, 90)
-        self.write(rest[0], "without%d" % node)
+def delnode(node: Node, member: int, *words: str) -> str:
+    return node.lab[member].pvecm("delnode", "node%d" % node, *words, timeout=300)
 
-    # ---- what the machines show ----------------------------------------------------------------
 
-    def votes(self, node: int) -> tuple[int, ...]:
-        """Those expected, those present and those needed, as Debian's corosync-quorumtool prints them."""
-        text = self.lab.tool(node, "corosync-quorumtool", "-s")
-        return tuple(map(int, re.findall(r"(?m)^(?:Expected votes|Total votes|Quorum): +(\d+)", text)))
+def delnode_leaves_device_paused(node: Node, member: int, *words: str) -> None:
+    checks.assertIn("The QDevice stays paused. To resume it, run: pvecm qdevice repair\n",
+                    delnode(node, member, *words))
 
-    def wait_votes(self, nodes: Sequence[int], expected: int, present: int) -> None:
-        wanted = (expected, present, expected // 2 + 1)
-        for node in nodes:
-            try:
-                wait_for("the votes %s on node%d" % (wanted, node), lambda: self.votes(node) == wanted, 60)
-            except AssertionError as error:
-                self.fail("%s\n%s" % (error, self.lab.tool(node, "corosync-quorumtool", "-s")))
 
-    def clients_of_qnetd(self) -> list[int]:
-        text = self.lab.succeed(self.arbiter, "corosync-qnetd-tool", "-l")
-        return sorted(map(int, re.findall(r"Node ID (\d+):", text)))
+def lose_node(node: Node, rest: Sequence[int], end: Callable[..., None] = kill_services) -> None:
+    """The node's daemons die, and the rest go on writing."""
+    end(node.lab, node)
+    node.lab.wait_members(rest, 90)
+    write_until_done(node.lab[rest[0]], "without%d" % node)
 
-    def wait_clients_of_qnetd(self, nodes: Sequence[int]) -> None:
-        wait_for("only %s at qnetd" % (nodes,), lambda: self.clients_of_qnetd() == sorted(nodes), 60)
 
-    def explained(self, node: int) -> str:
-        """On one line."""
-        return " ".join(self.lab.attempt(node, "pvecm", "explain", "-last", "0")[1].split())
+# ---- what the machines show ----------------------------------------------------------------
 
-    def problems(self, node: int) -> list[str]:
-        """The causes of those that last."""
-        said = json.loads(self.lab.attempt(node, "pvecm", "explain", "-json", "-last", "0")[1])
-        return [each["cause"] for each in said["problems"] + said["warnings"] if not each["past"]]
+def vote_counts(node: Node) -> tuple[int, ...]:
+    """Those expected, those present and those needed, as Debian's corosync-quorumtool prints them."""
+    text = node.tool("corosync-quorumtool", "-s")
+    return tuple(map(int, re.findall(r"(?m)^(?:Expected votes|Total votes|Quorum): +(\d+)", text)))
 
-    def assert_device_votes(self, nodes: Sequence[int]) -> None:
-        """The cluster has just `nodes`, and each has the device's vote."""
-        self.assert_one_cluster(nodes)
-        self.wait_votes(nodes, len(nodes) + 1, len(nodes) + 1)
-        self.wait_clients_of_qnetd(nodes)
-        self.assertRegex(self.lab.run(nodes[0], "cat", SHARED_CONF), r"(?s)algorithm: ffsplit.*tls: on")
 
-    def assert_device_is_paused(self, nodes: Sequence[int]) -> None:
-        """The cluster has just `nodes`. Each keeps the device's settings and certificates, and runs no daemon."""
-        self.assert_one_cluster(nodes)
-        self.wait_votes(nodes, len(nodes), len(nodes))
-        for node in nodes:
-            text = self.lab.run(node, "cat", CONF)
-            self.assertNotIn("model:", text)
-            self.assertIn("host: " + self.lab.address(self.arbiter), text)
-            self.lab.shell(node, "test -s %s/cert9.db" % CERTIFICATES)
-            self.assertFalse(self.lab.runs(node, QDEVICE), "corosync-qdevice on node%d" % node)
-        self.wait_clients_of_qnetd([])
+def wait_votes(lab: Cluster, nodes: Sequence[int], expected: int, present: int) -> None:
+    wanted = (expected, present, expected // 2 + 1)
+    for node in nodes:
+        try:
+            wait_for("the votes %s on node%d" % (wanted, node), lambda: vote_counts(lab[node]) == wanted, 60)
+        except AssertionError as error:
+            checks.fail("%s\n%s" % (error, lab[node].tool("corosync-quorumtool", "-s")))
 
-    def run_ha(self, node: int) -> Callable[..., None]:
-        """Starts the writes of Proxmox's HA, and five more a second.
 
-        Returns a check that the node has kept quorum since, and that no write has failed or waited too long."""
-        name, told = "ha%d" % node, self.events(node)
-        self.lab.lab("start", str(node), name, "python3", "-B", LOAD, "agent", "manager", "counter")
+def clients_of_qnetd(lab: Cluster) -> list[int]:
+    text = lab[lab.arbiter].succeed("corosync-qnetd-tool", "-l")
+    return sorted(map(int, re.findall(r"Node ID (\d+):", text)))
 
-        def times() -> list[float]:
-            return [float(time) for time in re.findall(r"(?m)^(\S+) counter \d+$", self.lab.log_of(name))]
 
-        def check(longest_wait: int = LONGEST_WAIT, keeps_quorum: bool = True) -> None:
-            count = len(times())
-            wait_for("another write on node%d" % node, lambda: len(times()) > count, longest_wait)
-            seen = times()
-            longest = max(later - earlier for earlier, later in zip(seen, seen[1:]))
-            harness.record("third_vote", self.id().split(".test_")[1], "longest wait %.1f s" % longest)
-            self.assertLessEqual(longest, longest_wait)
-            if keeps_quorum:
-                self.assertNotRegex(self.events(node).removeprefix(told), "quorate no|gone")
-                self.assertEqual(re.findall(r"(?m)^\S+ (?:agent|counter) (?:E\w+|failed)$", self.lab.log_of(name)), [])
-        wait_for("a write on node%d" % node, times, 60)
-        return check
+def wait_clients_of_qnetd(lab: Cluster, nodes: Sequence[int]) -> None:
+    wait_for("only %s at qnetd" % (nodes,), lambda: clients_of_qnetd(lab) == sorted(nodes), 60)
+
+
+def explained(node: Node) -> str:
+    """On one line."""
+    return " ".join(node.attempt("pvecm", "explain", "-last", "0")[1].split())
+
+
+def lasting_causes(node: Node) -> list[str]:
+    """The causes of those that last."""
+    said = json.loads(node.attempt("pvecm", "explain", "-json", "-last", "0")[1])
+    return [each["cause"] for each in said["problems"] + said["warnings"] if not each["past"]]
+
+
+def assert_device_votes(lab: Cluster, nodes: Sequence[int]) -> None:
+    """The cluster has just `nodes`, and each has the device's vote."""
+    assert_one_cluster(lab, nodes)
+    wait_votes(lab, nodes, len(nodes) + 1, len(nodes) + 1)
+    wait_clients_of_qnetd(lab, nodes)
+    checks.assertRegex(lab[nodes[0]].read(SHARED_CONF), r"(?s)algorithm: ffsplit.*tls: on")
+
+
+def assert_device_is_paused(lab: Cluster, nodes: Sequence[int]) -> None:
+    """The cluster has just `nodes`. Each keeps the device's settings and certificates, and runs no daemon."""
+    assert_one_cluster(lab, nodes)
+    wait_votes(lab, nodes, len(nodes), len(nodes))
+    for node in nodes:
+        text = lab[node].read(CONF)
+        checks.assertNotIn("model:", text)
+        checks.assertIn("host: " + lab[lab.arbiter].address(), text)
+        lab[node].shell("test -s %s/cert9.db" % CERTIFICATES)
+        checks.assertFalse(lab[node].runs(QDEVICE), "corosync-qdevice on node%d" % node)
+    wait_clients_of_qnetd(lab, [])
+
+
+def watch_ha(node: Node) -> Callable[..., None]:
+    """Starts the writes of Proxmox's HA, and five more a second.
+
+    Returns a check that the node has kept quorum since, and that no write has failed or waited too long."""
+    told = quorum_events(node)
+    node.spawn("ha", "python3", "-B", LOAD, "agent", "manager", "counter")
+
+    def times() -> list[float]:
+        return [float(time) for time in re.findall(r"(?m)^(\S+) counter \d+$", node.log_of("ha"))]
+
+    def check(longest_wait: int = LONGEST_WAIT, keeps_quorum: bool = True) -> None:
+        count = len(times())
+        wait_for("another write on node%d" % node, lambda: len(times()) > count, longest_wait)
+        seen = times()
+        longest = max(later - earlier for earlier, later in zip(seen, seen[1:]))
+        harness.record("third_vote", node.lab.case, "longest wait %.1f s" % longest)
+        checks.assertLessEqual(longest, longest_wait)
+        if keeps_quorum:
+            checks.assertNotRegex(quorum_events(node).removeprefix(told), "quorate no|gone")
+            checks.assertEqual(re.findall(r"(?m)^\S+ (?:agent|counter) (?:E\w+|failed)$", node.log_of("ha")), [])
+    wait_for("a write on node%d" % node, times, 60)
+    return check

@@ -4,6 +4,7 @@ import os
 
 import files
 import harness
+from harness import checks
 
 # Writes numbered files below DIRECTORY until the file STOP exists; prints how many. An error ends it.
 WRITER = """
@@ -22,23 +23,23 @@ print(count)
 """
 
 
-def assert_written(test, cluster, node, directory, count):
+def assert_written(cluster, node, directory, count):
     """The directory has just that many files, with the content that WRITER gives them."""
-    test.assertEqual(len(cluster.run(node, "ls", directory).split()), count, "%s on node %d" % (directory, node))
-    found = cluster.run_on_files(node, "cat", directory, range(count))
-    test.assertTrue(found == "".join("%07d\n" % number * 500 for number in range(count)),
-                    "%s differs on node %d" % (directory, node))
+    checks.assertEqual(len(cluster[node].run("ls", directory).split()), count, "%s on node %d" % (directory, node))
+    found = cluster[node].run_on_files("cat", directory, range(count))
+    checks.assertTrue(found == "".join("%07d\n" % number * 500 for number in range(count)),
+                      "%s differs on node %d" % (directory, node))
 
 
 class Traffic:
     """cpg_load ends at the first gap, repeat or wrong byte; its traces show the order that each node saw."""
 
-    def __init__(self, test, cluster):
-        self.test, self.cluster = test, cluster
+    def __init__(self, cluster):
+        self.cluster = cluster
         nodes = cluster.nodes()
-        self.loads = [cluster.load(node, len(nodes), 10**9, 10**9, sizes=(200, 4000), deadline=900,
-                                   rate=200, trace=self.trace_path(node), own_share=True) for node in nodes]
-        self.writers = [cluster.popen(node, "python3", "-c", WRITER, self.directory(node), "/run/stop", own_share=True)
+        self.loads = [node.load(len(nodes), 10**9, 10**9, sizes=(200, 4000), deadline=900,
+                                rate=200, trace=self.trace_path(node), own_share=True) for node in nodes]
+        self.writers = [node.popen("python3", "-c", WRITER, self.directory(node), "/run/stop", own_share=True)
                         for node in nodes]
 
         def started():
@@ -65,11 +66,11 @@ class Traffic:
             return file.read().split("\n")[bool(offset):-1]
 
     def files_written(self, node):
-        return len(self.cluster.run(node, "ls", self.directory(node), check=False).split())
+        return len(self.cluster[node].run("ls", self.directory(node), check=False).split())
 
     def assert_running(self):
         for child in self.loads + self.writers:
-            self.test.assertIsNone(child.poll(), child.poll() is not None and child.stdout.read())
+            checks.assertIsNone(child.poll(), child.poll() is not None and child.stdout.read())
 
     def wait_progress(self):
         """Until every node has received new messages of every node, and has written new files."""
@@ -89,10 +90,10 @@ class Traffic:
         traces = [self.trace(node) for node in nodes]
         common = min(map(len, traces))
         for trace in traces[1:]:
-            self.test.assertTrue(trace[:common] == traces[0][:common], "the nodes saw different orders")
+            checks.assertTrue(trace[:common] == traces[0][:common], "the nodes saw different orders")
         for node in nodes:
-            self.cluster.run(node, "touch", "/run/stop")
-            self.cluster.end(node, "cpg_load")
+            node.run("touch", "/run/stop")
+            node.kill("cpg_load", wait=False)
         for writer, written in zip(nodes, harness.finish(self.writers, 30)):
             for node in nodes:
-                assert_written(self.test, self.cluster, node, self.directory(writer), int(written))
+                assert_written(self.cluster, node, self.directory(writer), int(written))

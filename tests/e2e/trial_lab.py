@@ -6,8 +6,9 @@ import shutil
 
 import booted_machines
 import harness
-import move_cluster
-from harness import wait_for
+from booted_machines import make_stock
+from harness import checks, wait_for
+from move_cluster import cluster_of_corosync, run_move
 
 
 def readme_commands() -> list[str]:
@@ -51,59 +52,60 @@ while True:
 """
 
 
-class TrialTest(move_cluster.MoveTest):
-    def beside_corosync(self, count=3, **options):
-        self.cluster_of_corosync(count, **{"networks": 2, **options})
-        return self.unpack_trial()
+def beside_corosync(test, count=3, **options):
+    return Trial(test, cluster_of_corosync(test, count, **{"networks": 2, **options}))
 
-    def plain_machines(self, count):
-        self.lab = self.booted(count, networks=2)
-        for node in self.lab.nodes():
-            self.lab.make_stock(node)
-            self.lab.shell(node, "rm -rf /etc/corosync")
-        return self.unpack_trial()
 
-    def unpack_trial(self):
-        shutil.copy(booted_machines.packages()["quorate"], self.lab.booted[1].path("/root"))
-        self.lab.shell(1, UNPACK)
-        for node in self.lab.nodes():  # Debian 13 keeps a unit's private files until the boot id changes
-            self.lab.shell(node, "touch /etc/booted-new-id")
+def plain_machines(test, count):
+    for node in test.machines(count):
+        make_stock(node)
+        node.shell("rm -rf /etc/corosync")
+    return Trial(test, test.lab)
+
+
+class Trial:
+    def __init__(self, test, lab):
+        self.lab = lab
+        test.addCleanup(self.show_logs, test)
+        shutil.copy(booted_machines.packages()["quorate"], self.lab[1].machine.path("/root"))
+        self.lab[1].shell(UNPACK)
+        for node in self.lab:  # Debian 13 keeps a unit's private files until the boot id changes
+            node.shell("touch /etc/booted-new-id")
         self.take_stock()
-        return self.lab
 
     def take_stock(self):
-        self.stock = {node: self.inventory(node) for node in self.lab.nodes()}
+        self.stock = {node: self.inventory(node) for node in self.lab}
         self.first_ring = self.live_ring()
 
     def inventory(self, node):
-        return set(self.lab.attempt(node, "bash", typed=INVENTORY)[1].splitlines())
+        return set(self.lab[node].attempt("bash", typed=INVENTORY)[1].splitlines())
 
     def live_ring(self):
-        return re.findall(r"Ring ID:.*|Total votes:.*", self.lab.attempt(1, "corosync-quorumtool", "-s")[1])
+        return re.findall(r"Ring ID:.*|Total votes:.*", self.lab[1].attempt("corosync-quorumtool", "-s")[1])
 
-    def trial(self, words, status=0, typed=""):
-        return self.move(TRIAL + " " + words, typed=typed, status=status)
+    def run(self, words, status=0, typed=""):
+        return run_move(self.lab, TRIAL + " " + words, typed=typed, status=status)
 
     def pid(self, node, program):
         """Of one of the trial's programs."""
-        return self.lab.succeed(node, "pgrep", "-f", "^(perl )?(/var/tmp/)?" + program).strip()
+        return self.lab[node].succeed("pgrep", "-f", "^(perl )?(/var/tmp/)?" + program).strip()
 
     def in_trial(self, node, script):
         """Runs the script as the trial's daemons see the machine, and with their rights."""
-        return self.lab.attempt(node, "nsenter", "-t", self.pid(node, "supervisor"), "-U", "-m", "-i", "-r", "-w",
-                                "sh", "-c", script + " 2>&1")[:2]
+        return self.lab[node].attempt("nsenter", "-t", self.pid(node, "supervisor"), "-U",
+                                      "-m", "-i", "-r", "-w", "sh", "-c", script + " 2>&1")[:2]
 
     def trial_journal(self, node):
-        return self.lab.succeed(node, "journalctl", "-q", "-o", "cat", "-t", "quorate-trial")
+        return self.lab[node].succeed("journalctl", "-q", "-o", "cat", "-t", "quorate-trial")
 
     def drop_ports(self, node, ports):
-        self.lab.shell(node, "nft 'add table inet t; add chain inet t in { type filter hook input priority 0; };"
+        self.lab[node].shell("nft 'add table inet t; add chain inet t in { type filter hook input priority 0; };"
                              "add rule inet t in udp dport %s drop'" % ports)
 
     def wait_report(self, pattern, names="", seconds=120):
         """Returns the exit status of the first report that matches."""
         def matching():
-            status, out, _ = self.lab.attempt(1, TRIAL, "report", *names.split())
+            status, out, _ = self.lab[1].attempt(TRIAL, "report", *names.split())
             self.last_report = out
             return re.search(pattern, out) and [status]
         try:
@@ -117,14 +119,13 @@ class TrialTest(move_cluster.MoveTest):
             try:
                 wait_for("a clean node", lambda: self.inventory(node) <= self.stock[node], seconds)
             except AssertionError:
-                self.fail("node%d keeps %s" % (node, sorted(self.inventory(node) - self.stock[node])[:20]))
+                checks.fail("node%d keeps %s" % (node, sorted(self.inventory(node) - self.stock[node])[:20]))
 
     def assert_live_cluster_undisturbed(self):
-        self.assertEqual(len(self.first_ring), 2)
-        self.assertEqual(self.live_ring(), self.first_ring)
+        checks.assertEqual(len(self.first_ring), 2)
+        checks.assertEqual(self.live_ring(), self.first_ring)
 
-    def show_logs(self, cluster):
-        if harness.failed(self) and not cluster.closed:
-            for node in cluster.nodes():
-                print("---- node%d\n%s" % (node, cluster.run(
-                    node, "journalctl", "-q", "-n", "40", "-u", "quorate-trial", "-u", "corosync", check=False)))
+    def show_logs(self, test):
+        for node in self.lab if harness.failed(test) and not self.lab.closed else ():
+            print("---- node%d\n%s" % (node,
+                                       node.run("journalctl", "-q", "-n", "40", "-u", "quorate-trial", check=False)))

@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 import changes
 import harness
-import machines
 from harness import wait_for
-from machines import CONF, KEY, SHARED_CONF
+from lab import ClusterTest
+from machines import CONF
 from scripts import EXPECT
 
 
@@ -102,12 +102,12 @@ class EveryQuestionHasARow(unittest.TestCase):
                          commands_of([row for row in ROWS if row.asked_in]))
 
 
-class Unconfirmed(machines.MachinesTest):
+class Unconfirmed(ClusterTest):
     maxDiff = None
 
     def state(self, script):
-        return {"node%d: %s" % (node, line) for node in self.lab.nodes()
-                for line in self.lab.attempt(node, "bash", "-c", LIST + script)[1].splitlines()}
+        return {"node%d: %s" % (node, line) for node in self.lab
+                for line in node.attempt("bash", "-c", LIST + script)[1].splitlines()}
 
     def settled_state(self, script):
         states = [self.state(script)]
@@ -119,53 +119,52 @@ class Unconfirmed(machines.MachinesTest):
             with self.subTest(row.command):
                 before = self.settled_state(script)
                 steps = [(row.shows, "no")] if row.asked_in else []
-                status, out, err = self.lab.attempt(row.node, sys.executable, "-c", EXPECT, json.dumps(steps),
-                                                    "pvecm", *row.command.split())
+                status, out, err = self.lab[row.node].attempt(sys.executable, "-c", EXPECT,
+                                                              json.dumps(steps), "pvecm", *row.command.split())
                 self.assertEqual(status, row.status, out + err)
                 self.assertIn(row.shows, out)
                 self.assertIn("node1: /etc/pve/nodes/node2 d", "".join(before))
                 self.assertEqual(self.state(script), before, out)
 
     def pair(self, quorum, spare=0):
-        self.lab = lab = self.machines(2 + spare)
+        lab = self.machines(2 + spare, networks=1)
         for node in 1, 2:
-            lab.write(node, CONF, changes.config_text(2, "knet", 3000).replace("quorum {\n", "quorum {\n" + quorum))
-            lab.write(node, KEY, "quorate test key " * 16, "400")
-            lab.start_daemons(node)
+            lab[node].configure(changes.config_text(2, "knet", 3000).replace("quorum {\n", "quorum {\n" + quorum))
+            lab[node].start()
         lab.wait_writable([1, 2], 60)
-        wait_for("the cluster's corosync.conf", lambda: lab.attempt(1, "test", "-e", SHARED_CONF)[0] == 0, 30)
+        lab.wait_shared_conf(30)
         for node in 1, 2:  # totemd stores them up to 2 s after the ring has formed
-            wait_for("the ring's settings",
-                     lambda: lab.attempt(node, "test", "-e", "/var/lib/corosync/totemd_settings")[0] == 0, 30)
-        lab.shell(1, FILES)
+            wait_for("the ring's settings", lambda: lab[node].attempt("test", "-e",
+                                                                      "/var/lib/corosync/totemd_settings")[0] == 0, 30)
+        lab[1].shell(FILES)
         return lab
 
     def test_a_healthy_pair_and_a_machine_that_could_join(self):
         lab = self.pair("", spare=1)
-        lab.start_daemons(3, ["cfsd"])
+        lab[3].cfsd.start()
         lab.wait_writable([3])
-        lab.shell(3, "mkdir -p /etc/pve/nodes/node3/lxc; echo 'memory: 512' >/etc/pve/nodes/node3/lxc/101.conf")
+        lab[3].shell("mkdir -p /etc/pve/nodes/node3/lxc; echo 'memory: 512' >/etc/pve/nodes/node3/lxc/101.conf")
         self.play("healthy")
         self.play("directory", NODES)
-        lab.pvecm(1, "rename", "other", "-yes")
+        lab[1].pvecm("rename", "other", "-yes")
         self.play("renamed")
 
     def test_a_pair_that_is_cut_and_writes_on_both_sides(self):
         lab = self.pair("  files_follow_quorum: yes\n")
-        lab.write(1, "/run/alone.conf", re.sub(r"  node {\n    name: node2[^}]*}\n", "", lab.run(1, "cat", CONF)))
-        lab.lab("partition", "1", "2")
+        lab[1].write("/run/alone.conf", re.sub(r"  node {\n    name: node2[^}]*}\n", "", lab[1].read(CONF)))
+        lab.partition([1], [2])
         for node in 1, 2:
             lab.wait_members([node], 60, quorate=False)
         self.play("cut")
         for node in 1, 2:
-            lab.pvecm(node, "expected", "1", "-yes")
+            lab[node].pvecm("expected", "1", "-yes")
             lab.wait_writable([node], 60)
-            lab.shell(node, "hostname >/etc/pve/note")
-        status = lab.pvecm(1, "status")
-        lab.lab("heal")
+            lab[node].shell("hostname >/etc/pve/note")
+        status = lab[1].succeed("pvecm", "status")
+        lab.heal()
         lab.wait_members([1, 2], 60)
         for node in 1, 2:
-            wait_for("saved changes", lambda: "differs" in lab.attempt(node, "pvecm", "conflict", "show")[1], 60)
+            wait_for("saved changes", lambda: "differs" in lab[node].attempt("pvecm", "conflict", "show")[1], 60)
         lab.wait_writable([1, 2], 60)
         self.play("saved")
         self.assert_each_label_stands_once(status)
@@ -178,17 +177,17 @@ class Unconfirmed(machines.MachinesTest):
 
     def test_a_pair_that_has_lost_a_node_and_its_device(self):
         lab = self.pair(DEVICE)
-        lab.stop_daemons(2)
+        lab[2].stop()
         lab.wait_members([1], 60, quorate=False)
         self.play("device")
-        lab.shell(1, "totemctl quorum -v 3")
+        lab[1].shell("totemctl quorum -v 3")
         lab.wait_members([1], 60)
         self.play("device and quorum")
 
     @harness.long_only
     def test_three_nodes_with_a_paused_device(self):
         lab = self.pair(DEVICE.replace("    model: net\n", ""))
-        lab.pvecm(1, "addnode", "node3", "-link0", "10.99.0.9", "-force")
+        lab[1].pvecm("addnode", "node3", "-link0", "10.99.0.9", "-force")
         self.play("paused device", "list /etc/pve/nodes/node2; grep -c model " + CONF)
 
 

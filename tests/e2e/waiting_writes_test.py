@@ -5,12 +5,13 @@ import json
 import time
 import unittest
 
-import failover_lab
 import files
 import harness
-import machines
 import timeline
+from corosync_conf import UDPU
+from failover_lab import timed_ring
 from harness import OURS, PEERS
+from lab import ClusterTest
 
 NODES = [1, 2, 3]
 
@@ -34,27 +35,26 @@ print(json.dumps([max(longest, time.monotonic() - last), errors]))
 
 class Writing:
     def start_writers(self, mount):
-        self.writers = [self.lab.popen(node, "python3", "-c", WRITER, "%s/from%d" % (mount, node)) for node in NODES]
+        self.writers = [self.lab[node].popen("python3", "-c", WRITER, "%s/from%d" % (mount, node)) for node in NODES]
         for writer in self.writers:
             writer.stdout.readline()
 
     def assert_no_write_failed(self):
         """Returns the longest gap."""
         for node in NODES:
-            self.lab.run(node, "touch", "/run/stop")
+            self.lab[node].run("touch", "/run/stop")
         gaps, errors = zip(*map(json.loads, harness.finish(self.writers, 90)))
         harness.record("waiting writes", self.id().split(".")[-1], "longest gap %.2f s" % max(gaps))
         self.assertEqual(errors, ([], [], []))
         return max(gaps)
 
 
-class Troubles(Writing, failover_lab.FailoverTest):
+class Troubles(Writing, ClusterTest):
     def begin_writing(self, daemons, **options):
-        self.begin(daemons, token=None, realtime=True, **options)
-        self.addCleanup(self.show_cfsd_logs, self.lab)
+        lab = timed_ring(self, daemons, UDPU, token=None, realtime=True, **options)
         for node in NODES:
-            self.start(node)
-        self.wait_writable(NODES)
+            lab[node].mount()
+        lab.wait_writable(NODES, 20)
         self.start_writers(files.MOUNT)
 
     def stall_repeatedly(self, seconds, times):
@@ -83,21 +83,21 @@ class Troubles(Writing, failover_lab.FailoverTest):
         self.assertLess(self.assert_no_write_failed(), 60)
 
 
-class Leave(Writing, machines.MachinesTest):
+class Leave(Writing, ClusterTest):
     def test_one_of_four_nodes_leaves(self):
         """As on a busy machine, pvecm takes 2 s from its change of the node list to stopping the daemons."""
-        lab = self.lab = self.machines(4)
+        lab = self.machines(4, networks=1)
         lab.form()
         self.start_writers("/etc/pve")
-        lab.succeed(4, "strace", "-o", "/dev/null", "-e", "trace=rmdir", "-e", "inject=rmdir:delay_enter=1000000",
-                    "pvecm", "leave")
+        lab[4].succeed("strace", "-o", "/dev/null", "-e", "trace=rmdir", "-e", "inject=rmdir:delay_enter=1000000",
+                       "pvecm", "leave")
         for node in NODES:
-            harness.wait_for("three votes",
-                             lambda: "Expected votes:   3\n" in lab.attempt(node, "pvecm", "status")[1], 30)
+            harness.wait_for("three votes", lambda: "Expected votes:   3\n" in lab[node].attempt("pvecm", "status")[1],
+                             30)
         lab.wait_writable(NODES)
         self.assert_no_write_failed()
         for node in NODES:
-            self.assertNotIn("Failed to receive the leave message", lab.log(node))
+            self.assertNotIn("Failed to receive the leave message", lab[node].totemd.log())
 
 
 if __name__ == "__main__":

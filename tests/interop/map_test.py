@@ -2,6 +2,7 @@
 """The maps that clients read: totemd and Debian's corosync on one ring, from the same configuration file,
 have the same keys with the same types, and tell the same of what changes."""
 
+import dataclasses
 import os
 import re
 import subprocess
@@ -10,9 +11,11 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
-import knet_lab  # noqa: E402
 from cmap_keys import ABSENT, parse  # noqa: E402
+from corosync_conf import UDPU  # noqa: E402
 from harness import wait_for  # noqa: E402
+from knet_lab import ON_KNET  # noqa: E402
+from lab import ClusterTest  # noqa: E402
 
 CONF = "/etc/corosync/corosync.conf"
 OURS, THEIRS = 1, 2  # nodes of each ring here
@@ -35,21 +38,23 @@ CONFIGURATIONS = [
 ]
 
 
-class Maps(harness.LabTest):
-    def ring(self, *more, **options):
-        cluster = self.cluster([harness.OURS, harness.PEERS, *more], **options)
-        for node in cluster.nodes():
-            cluster.write(node, CONF, cluster.conf() + UIDGID)
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 20)
+class Maps(ClusterTest):
+    conf = UDPU
+
+    def started(self, *more, **options):
+        cluster = self.configured([harness.OURS, harness.PEERS, *more], self.conf, **options)
+        for node in cluster:
+            node.write(CONF, cluster.conf() + UIDGID)
+        cluster.start_ring()
+        cluster.wait_members(cluster, 20)
         return cluster
 
     def both(self, cluster, *words):
         """What both kinds of daemon answer."""
-        return [parse(cluster.tool(node, "corosync-cmapctl", *words)) for node in (OURS, THEIRS)]
+        return [parse(cluster[node].tool("corosync-cmapctl", *words)) for node in (OURS, THEIRS)]
 
     def number(self, cluster, node, key, *words):
-        return int(cluster.tool(node, "corosync-cmapctl", *words, "-g", key, check=True).split()[-1])
+        return int(cluster[node].tool("corosync-cmapctl", *words, "-g", key, check=True).split()[-1])
 
     def follow(self, cluster, node, *command):
         child = subprocess.Popen([harness.LAB, "run", str(node), *harness.PEER_ENV, "stdbuf", "-oL", *command],
@@ -69,7 +74,7 @@ class Maps(harness.LabTest):
         return heard
 
     def member(self, cluster, node):
-        child = cluster.popen(node, harness.client("cpg_member"), "lab")
+        child = cluster[node].popen(harness.client("cpg_member"), "lab")
         self.assertEqual(child.stdout.readline(), "joined\n")
 
 
@@ -89,9 +94,9 @@ class Keys(Maps):
     def test_configuration(self):
         for options in CONFIGURATIONS:
             with self.subTest(**options):
-                cluster = self.ring(**options)
+                cluster = self.started(**options)
                 self.compare(cluster, reloaded=False)
-                cluster.tool(OURS, "corosync-cfgtool", "-R", check=True)
+                cluster[OURS].tool("corosync-cfgtool", "-R", check=True)
                 wait_for("both to have read it again", lambda: all(
                     "config.reload_in_progress" in keys and keys["config.reload_in_progress"][1] == "0"
                     for keys in self.both(cluster)), 10)
@@ -99,7 +104,7 @@ class Keys(Maps):
                 cluster.close()
 
     def test_statistics(self):
-        cluster = self.ring()
+        cluster = self.started()
         for node in OURS, THEIRS:
             self.member(cluster, node)
         for prefix in ("", "stats.ipcs.", "stats.srp.m", "stats.pg.", "stats.ipcs.service2"):
@@ -115,7 +120,7 @@ class Keys(Maps):
         self.assertEqual(ours["stats.ipcs.service2.requests"], theirs["stats.ipcs.service2.requests"])
 
     def test_messages_of_services(self):
-        cluster = self.ring()
+        cluster = self.started()
 
         def counted():
             """Messages of processes that join a group: received and sent by ours, then by theirs."""
@@ -129,84 +134,84 @@ class Keys(Maps):
 
 class Changes(Maps):
     def test_clients_come_and_go(self):
-        cluster = self.ring()
+        cluster = self.started()
         heard = []
         for node in OURS, THEIRS:
             child = self.follow(cluster, node, os.path.join(harness.PEER, "usr/sbin/corosync-cmapctl"),
                                 "-m", "stats", "-T", "stats.ipcs.service2")
             self.hear(child, "to finish")
             self.member(cluster, node)
-            cluster.end(node, "cpg_member")
+            cluster[node].kill("cpg_member", wait=False)
             text = self.hear(child, "flow_control_count (u64) = 0\ndelete") + self.hear(child, "flow_control_count")
             heard.append(re.sub(r"\.\d+\.0x\w+\.", ".", text))
         self.assertEqual(*heard)
 
     def test_a_number_changes(self):
-        cluster = self.ring()
+        cluster = self.started()
         for node in OURS, THEIRS:
             child = self.follow(cluster, node, os.path.join(harness.PEER, "usr/sbin/corosync-cmapctl"),
                                 "-m", "stats", "-t", "stats.srp.orf_token_rx")
             self.assertIn("modify> stats.srp.orf_token_rx (u64) = ", self.hear(child, "modify>"))
 
     def test_clearing(self):
-        cluster = self.ring()
+        cluster = self.started()
         for node in OURS, THEIRS:
             def counted():
                 return [self.number(cluster, node, key, "-m", "stats")
                         for key in ("stats.srp.operational_entered", "stats.ipcs.global.closed")]
             for _ in range(10):
-                cluster.tool(node, "corosync-cpgtool", check=True)
+                cluster[node].tool("corosync-cpgtool", check=True)
             formed, closed = counted()
             self.assertGreater(formed, 0)
             self.assertGreater(closed, 9)
-            cluster.tool(node, "corosync-cmapctl", "-C", "ipc", check=True)
+            cluster[node].tool("corosync-cmapctl", "-C", "ipc", check=True)
             self.assertEqual(counted()[0], formed)
             self.assertLess(counted()[1], 9)
-            cluster.tool(node, "corosync-cmapctl", "-C", "totem", check=True)
+            cluster[node].tool("corosync-cmapctl", "-C", "totem", check=True)
             self.assertEqual(counted()[0], 0)
 
     def test_votes(self):
         """Who is there, and how many votes an administrator expects."""
-        cluster = self.ring(harness.OURS)
+        cluster = self.started(harness.OURS)
 
         def same(what, key, value):
             wait_for(what, lambda: [self.number(cluster, node, "runtime.votequorum." + key)
                                     for node in (OURS, THEIRS)] == [value] * 2, 5)
         same("three members", "highest_node_id", 3)
-        cluster.kill(3)
+        cluster[3].totemd.kill()
         cluster.wait_members((OURS, THEIRS), 10)
         same("two members", "highest_node_id", 2)
         same("all expected", "ev_barrier", 3)
-        cluster.tool(OURS, "corosync-quorumtool", "-e", "2")
+        cluster[OURS].tool("corosync-quorumtool", "-e", "2")
         same("fewer expected", "ev_barrier", 2)
-        cluster.start(3)
-        cluster.wait_members(cluster.nodes(), 10)
+        cluster[3].totemd.start()
+        cluster.wait_members(cluster, 10)
         same("three members again", "highest_node_id", 3)
         same("what was told last", "ev_barrier", 2)
 
     @harness.long_only
     def test_votes_change_while_nobody_asks(self):
         """By an order on another node, which changes neither members nor quorum."""
-        cluster = self.ring(harness.OURS)
+        cluster = self.started(harness.OURS)
         command = "timeout", "20", os.path.join(harness.PEER, "usr/sbin/corosync-cmapctl"), "-T", "runtime.vote"
         trackers = [self.follow(cluster, node, *command) for node in (OURS, THEIRS)]
         for tracker in trackers:
             self.hear(tracker, "to finish")
-        cluster.tool(3, "corosync-quorumtool", "-e", "4")
+        cluster[3].tool("corosync-quorumtool", "-e", "4")
         for tracker in trackers:
             self.hear(tracker, "ev_barrier (u32) = 4")
 
     @harness.long_only
     def test_notifyd(self):
         """corosync-notifyd tells the same of clients, nodes and quorum, whichever daemon it asks."""
-        cluster = self.ring(harness.OURS)
+        cluster = self.started(harness.OURS)
         command = os.path.join(harness.PEER, "usr/sbin/corosync-notifyd"), "-f", "-o"
         heard = []
         followers = [self.follow(cluster, node, *command) for node in (OURS, THEIRS)]
         for node, child in zip((OURS, THEIRS), followers):
             self.hear(child, "is now quorate")
-            cluster.tool(node, "corosync-cpgtool")
-        cluster.kill(3)
+            cluster[node].tool("corosync-cpgtool")
+        cluster[3].totemd.kill()
         for child in followers:
             text = self.hear(child, "node3[3] ip:10.99.0.3 left")
             lines = re.findall(r"^\[notice\] node\d\[\d\] (.*)", text, re.M)
@@ -216,8 +221,8 @@ class Changes(Maps):
 
 
 @harness.long_only
-class ChangesOnKnet(knet_lab.OnKnet, Changes):
-    networks = 1  # corosync-notifyd names a node by its last address
+class ChangesOnKnet(Changes):
+    conf = dataclasses.replace(ON_KNET, networks=1)  # corosync-notifyd names a node by its last address
 
 
 if __name__ == "__main__":

@@ -12,15 +12,17 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
 import knet_lab  # noqa: E402
+from corosync_conf import UDPU  # noqa: E402
+from knet_lab import ON_KNET  # noqa: E402
+from lab import ClusterTest  # noqa: E402
 
 SHAPES = [(harness.OURS, harness.PEERS), (harness.PEERS, harness.OURS),
           (harness.OURS, harness.OURS, harness.PEERS), (harness.PEERS, harness.PEERS, harness.OURS)]
 
 
 def wait_expected(cluster, nodes, votes):
-    harness.wait_for("%s to expect %d votes" % (nodes, votes), lambda: all(
-        re.search(r"^Expected votes:\s+%d$" % votes, cluster.tool(n, "corosync-quorumtool", "-s"), re.M)
-        for n in nodes), 5)
+    harness.wait_for("%s to expect %d votes" % (nodes, votes), lambda: all(re.search(
+        r"^Expected votes:\s+%d$" % votes, cluster[n].tool("corosync-quorumtool", "-s"), re.M) for n in nodes), 5)
 
 
 class EachRing:
@@ -39,12 +41,10 @@ class EachRing:
     def each_ring(self, rings):
         for transport, shape in rings:
             with self.subTest(transport=transport, shape=shape):
-                cluster = self.cluster(list(shape), transport=transport)
-                cluster.start()
-                cluster.wait_members(cluster.nodes(), 10)
+                cluster = self.ring(shape, ON_KNET if transport == "knet" else UDPU, transport=transport, seconds=10)
                 yield cluster
                 for node, daemon in cluster.daemons.items():
-                    self.assertIsNotNone(cluster.pid(node), "%s of node %d died" % (daemon, node))
+                    self.assertIsNotNone(cluster[node].totemd.pid(), "%s of node %d died" % (daemon, node))
                 cluster.close()
 
     @harness.busy
@@ -53,19 +53,17 @@ class EachRing:
         for cluster in self.each_ring(self.rings):
             count = len(cluster.nodes())
             started = harness.now()
-            loads = [cluster.load(n, count, self.messages, self.messages * count, sizes=(1, 65536),
-                                  deadline=160) for n in cluster.nodes()]
+            loads = [n.load(count, self.messages, self.messages * count, sizes=(1, 65536), deadline=160)
+                     for n in cluster]
             self.assertEqual(len(harness.orders(harness.finish(loads, 170))), 1)
-            harness.record("mixed ring", "%s, %s" % (cluster.transport, ", ".join(
-                cluster.daemons.values())), "%d in %.1f s" % (self.messages * count,
-                                                              harness.now() - started))
+            harness.record("mixed ring", "%s, %s" % (cluster.settings.transport, ", ".join(cluster.daemons.values())),
+                           "%d in %.1f s" % (self.messages * count, harness.now() - started))
 
     def test_longest_messages(self):
         """Of 1 MiB, which libcpg sends in two parts."""
         for cluster in self.each_ring(self.some_rings):
             count = len(cluster.nodes())
-            loads = [cluster.load(n, count, 3, 3 * count, sizes=(1024 * 1024,) * 2)
-                     for n in cluster.nodes()]
+            loads = [n.load(count, 3, 3 * count, sizes=(1024 * 1024,) * 2) for n in cluster]
             self.assertEqual(len(harness.orders(harness.finish(loads, 70))), 1)
 
     @harness.busy
@@ -75,48 +73,48 @@ class EachRing:
         for cluster in self.each_ring(self.rings_for_joins):
             *survivors, victim = cluster.nodes()
             each = 15 * self.messages
-            loads = [cluster.load(n, len(survivors), each, each * len(survivors), sizes=(1, 5000),
-                                  deadline=160) for n in survivors]
+            loads = [cluster[n].load(len(survivors), each, each * len(survivors), sizes=(1, 5000), deadline=160)
+                     for n in survivors]
             for _ in range(2):
-                cluster.kill(victim)
+                cluster[victim].totemd.kill()
                 cluster.wait_members(survivors, 10)
-                cluster.start(victim)
-                cluster.wait_members(cluster.nodes(), 10)
+                cluster[victim].totemd.start()
+                cluster.wait_members(cluster, 10)
             self.assertEqual(len(harness.orders(harness.finish(loads, 170))), 1)
 
     def test_kill_each_side(self):
         for cluster in self.each_ring(self.some_rings):
-            for victim in cluster.nodes():
-                rest = [n for n in cluster.nodes() if n != victim]
-                cluster.kill(victim)
+            for victim in cluster:
+                rest = [n for n in cluster if n != victim]
+                victim.totemd.kill()
                 cluster.wait_members(rest, 10, quorate=len(rest) > 1)
-                cluster.start(victim)
-                cluster.wait_members(cluster.nodes(), 10)
+                victim.totemd.start()
+                cluster.wait_members(cluster, 10)
 
     @harness.long_only
     def test_leave_each_side(self):
         for cluster in self.each_ring(self.some_rings):
-            for leaver in cluster.nodes():
-                rest = [n for n in cluster.nodes() if n != leaver]
-                cluster.stop(leaver)
+            for leaver in cluster:
+                rest = [n for n in cluster if n != leaver]
+                leaver.totemd.stop()
                 # A peer drops a leave that comes while it empties its sockets for a token, and then
                 # finds out like of a death.
                 cluster.wait_members(rest, 10, quorate=len(rest) > 1)
-                cluster.start(leaver)
-                cluster.wait_members(cluster.nodes(), 10)
+                leaver.totemd.start()
+                cluster.wait_members(cluster, 10)
 
     def a_million(self, transport, shape):
         """Of small messages, checked one by one by every member."""
         each = 333334
         for cluster in self.each_ring([(transport, shape)]):
             started = harness.now()
-            loads = [cluster.load(n, 3, each, 3 * each, sizes=(24, 1000), deadline=600) for n in cluster.nodes()]
+            loads = [n.load(3, each, 3 * each, sizes=(24, 1000), deadline=600) for n in cluster]
             outputs = harness.finish(loads, 620)
             self.assertEqual(len(harness.orders(outputs)), 1, outputs)
             harness.record("a million", ", ".join(shape), "%d in %.1f s" % (3 * each, harness.now() - started))
 
 
-class MixedRing(EachRing, harness.LabTest):
+class MixedRing(EachRing, ClusterTest):
     # Over udp one corosync can end another (docs/admin/migration.md).
     rings = list(zip(("udpu", "udp", "udpu", "udpu"), SHAPES))
     some_rings = rings[:2]  # the storm has deaths and leaves on rings of three
@@ -131,68 +129,63 @@ class MixedRing(EachRing, harness.LabTest):
     @harness.long_only
     def test_auto_tie_breaker(self):
         """Both kinds give quorum to the same half, although no half has a majority."""
-        cluster = self.cluster([harness.OURS, harness.PEERS] * 2, token=500,
-                               totem="token_coefficient: 0", quorum="auto_tie_breaker: 1")
-        cluster.start()
+        cluster = self.configured([harness.OURS, harness.PEERS] * 2, UDPU, token=500, totem="token_coefficient: 0",
+                                  quorum="auto_tie_breaker: 1")
+        cluster.start_ring()
         for half, quorate in (((1, 2), True), ((3, 4), False)):
-            cluster.wait_members(cluster.nodes(), 10)
-            rest = [n for n in cluster.nodes() if n not in half]
+            cluster.wait_members(cluster, 10)
+            rest = [n for n in cluster if n not in half]
             for node in rest:
-                cluster.kill(node)
+                cluster[node].totemd.kill()
             cluster.wait_members(half, 10, quorate=quorate)
             for node in half:
-                self.assertIn("AutoTieBreaker", cluster.tool(node, "corosync-quorumtool", "-s"))
-            cluster.start(*rest)
+                self.assertIn("AutoTieBreaker", cluster[node].tool("corosync-quorumtool", "-s"))
+            cluster.start_ring(*rest)
 
     @harness.long_only
     def test_last_man_standing(self):
         """Both kinds stop counting on nodes that are gone, so that two of five go on."""
-        cluster = self.cluster([harness.OURS, harness.PEERS] * 2 + [harness.OURS], token=500,
-                               totem="token_coefficient: 0",
-                               quorum="last_man_standing: 1\nlast_man_standing_window: 500\nwait_for_all: 1")
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 10)
+        cluster = self.ring([harness.OURS, harness.PEERS] * 2 + [harness.OURS],
+                            UDPU, token=500, totem="token_coefficient: 0",
+                            quorum="last_man_standing: 1\nlast_man_standing_window: 500\nwait_for_all: 1", seconds=10)
         for left in ((1, 2, 3, 4), (1, 2, 3), (1, 2)):
-            cluster.kill(left[-1] + 1)
+            cluster[left[-1] + 1].totemd.kill()
             cluster.wait_members(left, 10)
             wait_expected(cluster, left, len(left))
-        cluster.kill(2)
+        cluster[2].totemd.kill()
         cluster.wait_members((1,), 10, quorate=False)
 
     @harness.long_only
     def test_allow_downscale(self):
         """Each kind follows the leave of the other; ours not below the configured votes."""
-        cluster = self.cluster([harness.OURS] + [harness.OURS, harness.PEERS] * 2,
-                               totem="token_coefficient: 0",
-                               quorum="allow_downscale: 1\nexpected_votes: 3\nwait_for_all: 1")
-        cluster.start()
-        cluster.wait_members(cluster.nodes(), 10)
-        self.assertIn("AllowDownscale", cluster.tool(1, "corosync-quorumtool", "-s"))
+        cluster = self.ring([harness.OURS] + [harness.OURS, harness.PEERS] * 2, UDPU, totem="token_coefficient: 0",
+                            quorum="allow_downscale: 1\nexpected_votes: 3\nwait_for_all: 1", seconds=10)
+        self.assertIn("AllowDownscale", cluster[1].tool("corosync-quorumtool", "-s"))
         for left in ((1, 2, 3, 4), (1, 2, 3), (1, 2)):
-            cluster.stop(left[-1] + 1)
+            cluster[left[-1] + 1].totemd.stop()
             cluster.wait_members(left, 10)
             wait_expected(cluster, left, max(len(left), 3))
-        cluster.wait_log(1, "allow_downscale: 3 votes are expected from now on")
-        cluster.stop(2)
+        cluster[1].totemd.wait_log("allow_downscale: 3 votes are expected from now on")
+        cluster[2].totemd.stop()
         cluster.wait_members((1,), 10, quorate=False)
         wait_expected(cluster, (1,), 5)
-        cluster.start(2)
+        cluster[2].totemd.start()
         cluster.wait_members((1, 2), 10, quorate=False)
-        cluster.wait_log(2, "5 votes were expected once")
+        cluster[2].totemd.wait_log("5 votes were expected once")
 
 
 @harness.long_only
-class ThreeOnMulticast(EachRing, harness.LabTest):
+class ThreeOnMulticast(EachRing, ClusterTest):
     rings = [("udp", SHAPES[2]), ("udp", SHAPES[3])]
 
 
 @harness.long_only
-class Five(EachRing, harness.LabTest):
+class Five(EachRing, ClusterTest):
     rings = [("udpu", (harness.OURS, harness.PEERS) * 2 + (harness.OURS,))]
 
 
 @harness.long_only
-class MixedRingOnKnet(EachRing, knet_lab.OnKnet):
+class MixedRingOnKnet(EachRing, ClusterTest):
     rings = [("knet", shape) for shape in knet_lab.SHAPES]
 
     @harness.busy

@@ -32,13 +32,13 @@ while [ $# -gt 0 ]; do ln -s "$2" "/run/bin/$1"; shift 2; done"""
 
 
 class Lab(twin_runner.Lab):
-    """With `pmxcfs`, the path of that program, it runs the peer. `programs` is as in harness.Cluster."""
+    """With `pmxcfs`, the path of that program, it runs the peer. `programs` is as in Cluster."""
 
     def __init__(self, pmxcfs=None, programs=()):
         super().__init__(twin_runner.Story("", FILE), harness.PEERS if pmxcfs else harness.OURS)
         self.pmxcfs, self.programs = pmxcfs, dict(programs)
         self.names = {"ring": self.daemon, "files": "pmxcfs" if pmxcfs else "cfsd"}
-        self.env = ENV + (harness.PEER_ENV if pmxcfs else [])
+        self.prefix = ENV + (harness.PEER_ENV if pmxcfs else [])
         # Older releases do not protect the id, so beside one the nodes have a Proxmox VE without it.
         self.version = "9.1.6" if self.programs else "9.1.17"
         self.ids = []  # the cluster ids, in the order of their appearance
@@ -48,46 +48,41 @@ class Lab(twin_runner.Lab):
         logging = "logging {\nto_logfile: yes\nlogfile: /var/log/corosync/corosync.log"
         return super().conf().replace("logging {", logging)
 
-    def close(self):
-        for probe in self.probes.values():
-            probe.stdin.close()
-        super().close()
-
     def logs(self):
         return "".join("---- %s\n%s" % (os.path.basename(path), Path(path).read_text(errors="replace")[-4000:])
                        for path in sorted(glob.glob(self.state + "/log/*")))
 
     # ---- what a step can do, besides calls
 
-    def install(self, node):
+    def prepare(self, node):
         if self.pmxcfs:
             links = {name: harness.PEER + "/usr/sbin/" + name for name in (*TOOLS, "corosync")}
             links["pmxcfs"] = self.pmxcfs
         else:
             links = {name: harness.client("totemctl") for name in TOOLS}
-            links.update({name: self.program(node, name) for name in self.names.values()})
-        self.run(node, "sh", "-ec", PREPARE, "sh", *sum(links.items(), ()), timeout=DEADLINE)
-        api_lab.install_package(self, node, "pve-cluster", self.version)
-        self.probes[node] = self.popen(node, *self.env, sys.executable, "-BS", PROBE,
-                                       "%s/log/probe%d.log" % (self.state, node), stdin=subprocess.PIPE)
+            links.update({name: self[node].program(name) for name in self.names.values()})
+        self[node].run("sh", "-ec", PREPARE, "sh", *sum(links.items(), ()), timeout=DEADLINE)
+        api_lab.install_package(self[node], "pve-cluster", self.version)
+        self.probes[node] = self[node].popen(*self.prefix, sys.executable, "-BS", PROBE,
+                                             "%s/log/probe%d.log" % (self.state, node), stdin=subprocess.PIPE)
 
     def launch(self, node, role, *options):
         """As its unit does, so only pmxcfs goes to the background."""
         name = self.names[role]
-        self.lab("start", str(node), name + str(node), *self.env, name, *["-f"] * (name != "pmxcfs"), *options,
-                 umask=0o022)
+        self.lab("start", str(node), name + str(node), *self.prefix, name, *["-f"] * (name != "pmxcfs"),
+                 *options, umask=0o022)
         ready = "$ corosync-cmapctl -g totem.version" if role == "ring" else "$ test -e /etc/pve/.version"
         self.until(node, ready + " >/dev/null 2>&1")
 
     def finish(self, node, role, signal):
         name = self.names[role]
-        self.run(node, "kill", "-" + signal, self.run(node, "pgrep", "-xo", name).strip())
+        self[node].run("kill", "-" + signal, self[node].run("pgrep", "-xo", name).strip())
 
         def ended():
             if name == "pmxcfs":  # its stop can hang until a client connects
                 self.lab("run", str(node), "timeout", "1", sys.executable, pve2_client.__file__, "0", "0",
                          check=False, input=b"", capture_output=True)
-            return not self.run(node, "pgrep", "-x", name, check=False)
+            return not self[node].run("pgrep", "-x", name, check=False)
         wait_for("the end of %s on node %d" % (name, node), ended, DEADLINE)
 
     def await_id(self, *nodes):
@@ -95,7 +90,7 @@ class Lab(twin_runner.Lab):
             self.until(node, "$ test -s /etc/pve/cluster-id")
 
     def rrdcached(self, node):
-        api_lab.start_rrdcached(self, node)
+        api_lab.start_rrdcached(self[node])
 
     def until(self, node, command):
         wait_for("%s on node %d" % (command, node), lambda: self.ask([node], "perform", command)[node] == "exit 0",

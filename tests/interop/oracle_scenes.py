@@ -31,7 +31,7 @@ def work(text, nodes=ALL):
 
 GUEST = "nodes/node1/qemu-server/100.conf"
 START = [
-    Step("the daemons start", *(("install", node) for node in ALL), *boot(*ALL), ("await_id", *ALL)),
+    Step("the daemons start", *(("prepare", node) for node in ALL), *boot(*ALL), ("await_id", *ALL)),
     Step("the first files", (1, "mkdir nodes priv priv/lock", "put user.cfg users", r"put priv/token.cfg 'a!b c\n'")),
     Step("Proxmox's services start", *((node, "services_start") for node in ALL), (1, r"put %s 'name: a\n'" % GUEST)),
 ]

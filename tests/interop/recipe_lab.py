@@ -1,17 +1,20 @@
 """The machines on which a recipe is played. Units and tools have Proxmox's names on every stack."""
 
+import dataclasses
 import functools
 import os
 import re
+import textwrap
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import changes
+import corosync_conf
 import harness
-import sides_lab
-from machines import CONF, KEY, SHARED_CONF, Machines
+from lab import Cluster
+from machines import CONF, SHARED_CONF
 from recipe_judge import LONGEST_GAP, MIXED, PEER, RELEASE, Outcome, digits, longest_gap, sides_of
 
 HERE = Path(__file__).resolve().parent
@@ -41,6 +44,7 @@ corosync-qdevice-net-certutil -i -c qnetd/nssdb/qnetd-cacert.crt
 corosync-qdevice-net-certutil -r -n lab
 corosync-qnetd-certutil -s -c qdevice/net/nssdb/qdevice-net-node.crq -n lab
 corosync-qdevice-net-certutil -M -c qnetd/nssdb/cluster-lab.crt"""
+PROXMOX_FILE = dataclasses.replace(corosync_conf.PROXMOX, log_to="debug: off\nto_syslog: no\ntimestamp: on")
 ONCE = threading.Lock()
 CERTIFICATES = {}  # archives by folder. All labs share them, since keys take long to make
 
@@ -65,9 +69,9 @@ def within(seconds, condition):
     return True
 
 
-class Lab(Machines):
+class Lab(Cluster):
     def __init__(self, layout, stack):
-        super().__init__(layout.nodes + layout.spare + bool(layout.device), networks=2)
+        super().__init__(layout.nodes + layout.spare + bool(layout.device), ssh=True, configured=False)
         self.layout, self.stack = layout, stack
         self.arbiter = self.nodes()[-1] if layout.device else None
         self.running = set()  # without the arbiter
@@ -86,11 +90,11 @@ class Lab(Machines):
 
     def conf(self):
         layout = self.layout
-        quorum = "".join("  %s\n" % line for line in layout.options)
+        quorum = "".join("%s\n" % line for line in layout.options)
         if layout.device:
-            quorum += DEVICE % (layout.device, self.address(self.arbiter), "    votes: 1\n" * (layout.device != "lms"))
-        nodes = "".join(sides_lab.NODE.replace("{0}", str(node + 1)) for node in range(layout.nodes))
-        text = (sides_lab.FILE % (nodes, quorum)).replace("to_syslog: yes", "to_syslog: no\n  timestamp: on")
+            quorum += textwrap.dedent(DEVICE % (layout.device, self[self.arbiter].address(),
+                                                "    votes: 1\n" * (layout.device != "lms")))
+        text = dataclasses.replace(PROXMOX_FILE, quorum=quorum).text(range(1, layout.nodes + 1))
         return functools.reduce(lambda text, change: change(text), layout.changes, text)
 
     def install_programs(self, node, stock=False):
@@ -111,16 +115,16 @@ class Lab(Machines):
             links["pmxcfs"] = real_pmxcfs()
         script += "".join("ln -sf '%s' %s\n" % (target, name) for name, target in links.items())
         order = "cfsd-first" if files == "cfsd" else ""
-        self.shell(node, script + "echo %s %s %s >/run/stack" % (ring, files or "", order))
+        self[node].shell(script + "echo %s %s %s >/run/stack" % (ring, files or "", order))
 
     def install_certificates(self, machine):
         with ONCE:
             if not CERTIFICATES:
-                self.shell(self.arbiter, CERTIFY)
-                CERTIFICATES.update({each: self.shell(self.arbiter, "tar -C /etc/corosync -c %s | base64" % each)
+                self[self.arbiter].shell(CERTIFY)
+                CERTIFICATES.update({each: self[self.arbiter].shell("tar -C /etc/corosync -c %s | base64" % each)
                                      for each in ("qnetd", "qdevice")})
-        self.succeed(machine, "sh", "-c", "base64 -d | tar -C /etc/corosync -x",
-                     typed=CERTIFICATES["qnetd" if machine == self.arbiter else "qdevice"])
+        self[machine].succeed("sh", "-c", "base64 -d | tar -C /etc/corosync -x",
+                              typed=CERTIFICATES["qnetd" if machine == self.arbiter else "qdevice"])
 
     def found_cluster(self):
         """All nodes run and write, and each has a guest."""
@@ -128,23 +132,22 @@ class Lab(Machines):
         for machine in self.nodes():
             self.install_programs(machine)
             self.writer_log(machine).touch()
-            self.shell(machine, "ln -s %s /var/log/corosync/pve-ha-lrm.log\n%s" % (
-                self.writer_log(machine), PROXMOX if self.layout.files else ""))
+            machine.shell("ln -s %s /var/log/corosync/pve-ha-lrm.log\n%s"
+                          % (self.writer_log(machine), PROXMOX if self.layout.files else ""))
         if self.arbiter:
             changes.install_device_programs(self)
             for machine in (self.arbiter, *members):
                 self.install_certificates(machine)
             self.power("boot", [QNETD])
         for node in members:
-            self.write(node, CONF, self.conf())
-            self.write(node, KEY, "quorate test key " * 16, "400")
+            self[node].configure()
         self.on_each(members, "systemctl start corosync")
         self.wait_members(members, DEADLINE)  # so that the nodes have one history, whatever their file allows
         self.power("boot", members)
         assert within(DEADLINE, self.is_whole), "the cluster does not form"
         if self.layout.files:
-            self.shell(1, "mkdir -p /etc/pve/priv; test -e {1} || cp {0} {1}".format(CONF, SHARED_CONF))
-            self.shell(1, "".join(self.new_guest(node) for node in members))
+            self[1].shell("mkdir -p /etc/pve/priv; test -e {1} || cp {0} {1}".format(CONF, SHARED_CONF))
+            self[1].shell("".join(self.new_guest(node) for node in members))
 
     # ---- acting
 
@@ -152,7 +155,7 @@ class Lab(Machines):
         """At the same time."""
         with ThreadPoolExecutor(len(machines)) as pool:
             for name, said in zip(machines, pool.map(
-                    lambda each: self.shell(self.machine(each), "exec 2>&1\n" + script), machines)):
+                    lambda each: self[self.machine(each)].shell("exec 2>&1\n" + script), machines)):
                 if said:
                     self.note("    on %s: %s" % (name, said))
 
@@ -166,7 +169,7 @@ class Lab(Machines):
 
     def wait_apart(self, nodes, others):
         def is_apart(node):
-            table = self.attempt(node, "corosync-quorumtool", "-l")[1]
+            table = self[node].attempt("corosync-quorumtool", "-l")[1]
             return not set(map(int, re.findall(r"^ +(\d+) ", table, re.M))) & set(others)
         for node in self.running & set(nodes):
             assert within(DEADLINE, lambda: is_apart(node)), "node%d still sees %s" % (node, others)
@@ -223,11 +226,11 @@ class Lab(Machines):
                 self.stopped.add(node)
 
     def has_guests(self, node):
-        found = self.attempt(node, "grep", "-sH", "", "/dev/null", *self.guests)[1]
+        found = self[node].attempt("grep", "-sH", "", "/dev/null", *self.guests)[1]
         return found.splitlines() == ["%s:%s" % each for each in self.guests.items() if each[1]]
 
     def outcome(self):
-        self.lab("heal")
+        self.heal()
         self.on_each(sorted(self.running), "systemctl start pve-ha-lrm")
         sides = self.settle()
         self.end_watch(self.running)
@@ -242,10 +245,9 @@ class Lab(Machines):
         script = "tail -vn 600 /var/log/corosync/{corosync*,totemd,cfsd,pmxcfs}.log " + CONF
         advice = "; corosync-quorumtool -s; timeout 20 pvecm explain"
         return "".join("\n======== node%d\n%s" % (
-            node, self.attempt(node, "bash", "-c", script + advice * (node in self.running))[1])
-            for node in self.nodes())
+            node, node.attempt("bash", "-c", script + advice * (node in self.running))[1]) for node in self.nodes())
 
     def assert_invariants(self):
         for node in self.nodes():
-            said = self.run(node, "grep", "-rsi", "broken invariant: ", "/var/log/corosync", check=False)
+            said = node.run("grep", "-rsi", "broken invariant: ", "/var/log/corosync", check=False)
             assert not said, said

@@ -3,10 +3,10 @@
 The comment above a row names its source. The outage around the recipe is the row's own."""
 
 from recipe_lab import QNETD
-from recipe_steps import (DATABASE, HOST, KEY, PAIR, SHARED, THREE, TWO, Layout, Row, boot, by_stack, copy, cut,
-                          delnode, edit, expected, local_mode, off, option, pause, reboot, reinstall, reload, replace,
-                          restart, sh, shut_down, step, with_node, without, without_device, without_node, work,
-                          writable)
+from recipe_steps import (DATABASE, HOST, KEY, PAIR, SHARED, THREE, TWO, Layout, Row, boot,
+                          by_stack, copy, cut, delnode, edit, expected, local_mode, off, option,
+                          pause, reboot, reinstall, reload, replace, restart, sh, shut_down,
+                          step, with_node, without, without_device, without_node, work, writable)
 
 ALL = 1, 2, 3
 ONE_LINK = Layout(3, changes=(without("ring1_addr"), replace(r" *interface \{\s*linknumber: 1\s*\}\n", "")))
@@ -44,7 +44,7 @@ def black_out(lab, network):
 def move_guests(lab, source, target):
     for path in [path for path, text in lab.guests.items() if text and "/node%d/" % source in path]:
         moved = path.replace("/node%d/" % source, "/node%d/" % target)
-        lab.succeed(target, "mv", path, moved)
+        lab[target].succeed("mv", path, moved)
         lab.guests[moved], lab.guests[path] = lab.guests[path], None
 
 

@@ -5,10 +5,12 @@ After its last step the network is made sound, and the nodes that run are judged
 
 import functools
 import re
+import textwrap
 import time
 from dataclasses import dataclass
 
 import sides_lab
+from corosync_conf import PROXMOX
 from machines import CONF, KEY, SHARED_CONF
 from recipe_judge import LONGEST_GAP, PEER
 from recipe_lab import DEADLINE, within
@@ -86,14 +88,14 @@ def shut_down(lab, *machines):
 @step
 def cut(lab, *sides):
     """A machine that is in no side reaches all."""
-    lab.lab("heal", *(sides_lab.listed(map(lab.machine, side)) for side in sides))
+    lab.heal(*(map(lab.machine, side) for side in sides))
     for side in sides:
         lab.wait_apart(side, [node for other in sides if other != side for node in other])
 
 
 @step
 def mend(lab):
-    lab.lab("heal")
+    lab.heal()
 
 
 @step
@@ -113,7 +115,7 @@ def boot_late(late, others, seconds=20):
 @step
 def reinstall(lab, node, stock=False):
     """Empties a node that is off. A stock machine has corosync and pmxcfs on every stack."""
-    lab.shell(node, "find /etc/corosync /var/lib/corosync /var/lib/pve-cluster -mindepth 1 -delete")
+    lab[node].shell("find /etc/corosync /var/lib/corosync /var/lib/pve-cluster -mindepth 1 -delete")
     lab.install_programs(node, stock)
 
 
@@ -143,7 +145,7 @@ def writable(lab, *nodes):
 
 def write_files(lab, node, script, count):
     script = "test -e /etc/pve/.version\n%sfor i in {1..%d}; do echo $i >/etc/pve/notes; done" % (script, count)
-    if not within(LONGEST_GAP + 15, lambda: lab.attempt(node, "bash", "-ec", script, timeout=DEADLINE)[0] == 0):
+    if not within(LONGEST_GAP + 15, lambda: lab[node].attempt("bash", "-ec", script, timeout=DEADLINE)[0] == 0):
         lab.note("    not writable")
 
 
@@ -204,9 +206,9 @@ def delnode(node, removed):
 @step
 def copy(lab, source, targets, paths=(HOST, KEY)):
     """Files or folders, also from or to a machine that is off."""
-    archive = lab.shell(source, "set -o pipefail; tar -cP %s | base64" % " ".join(several(paths)))
+    archive = lab[source].shell("set -o pipefail; tar -cP %s | base64" % " ".join(several(paths)))
     for target in several(targets):
-        lab.succeed(target, "sh", "-c", "base64 -d | tar -xP", typed=archive)
+        lab[target].succeed("sh", "-c", "base64 -d | tar -xP", typed=archive)
 
 
 @step
@@ -214,12 +216,12 @@ def edit(lab, nodes, path, *changes, raise_version=1):
     """Edits a copy of HOST or SHARED, and renames it. Each change is a function from text to text.
     After an edit of SHARED, the administrator gives the nodes some seconds to load it."""
     for node in several(nodes):
-        text = lab.succeed(node, "cat", path)
+        text = lab[node].succeed("cat", path)
         for change in changes:
             text = change(text)
         text = re.sub(r"(?<=config_version: )\d+", lambda found: str(int(found[0]) + raise_version), text)
-        assert within(LONGEST_GAP, lambda: lab.attempt(
-            node, "sh", "-ec", "cat >$0.new; mv $0.new $0", path, typed=text)[0] == 0), path + " is read-only"
+        assert within(LONGEST_GAP, lambda: lab[node].attempt("sh", "-ec", "cat >$0.new; mv $0.new $0",
+                                                             path, typed=text)[0] == 0), path + " is read-only"
     if path == SHARED:
         time.sleep(sides_lab.WATCH_SECONDS)
 
@@ -244,7 +246,7 @@ def without(key):
 
 
 def with_node(node):
-    return replace(r"nodelist \{\n", r"\g<0>" + sides_lab.NODE.replace("{0}", str(node)))
+    return replace(r"nodelist \{\n", r"\g<0>" + textwrap.indent(PROXMOX.node(node), "  "))
 
 
 def without_node(node):

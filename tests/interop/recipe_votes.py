@@ -1,10 +1,10 @@
 """Recipes that change votes by hand."""
 
 from recipe_lab import QNETD
-from recipe_steps import (FOUR, HOST, PAIR, SHARED, THREE, TWO, Layout, Row, boot, boot_late, by_stack, copy, cut,
-                          delnode, edit, expected, mend, off, option, pause, reboot, reinstall, reload, replace,
-                          restart, scribble, settle, sh, shut_down, step, votes, with_node, without, without_device,
-                          without_node, work, writable)
+from recipe_steps import (FOUR, HOST, PAIR, SHARED, THREE, TWO, Layout, Row, boot, boot_late,
+                          by_stack, copy, cut, delnode, edit, expected, mend, off, option,
+                          pause, reboot, reinstall, reload, replace, restart, scribble, settle,
+                          sh, shut_down, step, votes, with_node, without, without_device, without_node, work, writable)
 
 
 def rescues(name, layout, others, rescue, ways=("later", "together", "first", "port_late"), **marks):
@@ -45,7 +45,7 @@ def restart_in_turn(*nodes):
 @step
 def if_warned(lab, node, remedy):
     """The administrator acts only if `pvecm explain` says that the node's own file was replaced."""
-    if "has replaced a file" in lab.attempt(node, "sh", "-c", "pvecm explain")[1]:
+    if "has replaced a file" in lab[node].attempt("sh", "-c", "pvecm explain")[1]:
         remedy(lab)
 
 

@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 import harness  # noqa: E402
 import storm  # noqa: E402
 from harness import OURS, PEERS  # noqa: E402
+from lab import ClusterTest  # noqa: E402
 
 SHAPES = [(OURS, PEERS, PEERS), (PEERS, OURS, PEERS), (PEERS, OURS, OURS), (OURS, OURS, PEERS)]
 ROUNDS = 3 if harness.FULL else 1
@@ -50,7 +51,7 @@ class Script:
                 view for place, view in enumerate(views) if place == 0 or view != views[place - 1]))
 
 
-class SameViews(harness.LabTest):
+class SameViews(ClusterTest):
     def play(self, transports, shapes):
         for transport in transports:
             real = Script(self, (PEERS,) * 3, transport)

@@ -42,12 +42,12 @@ while True:
 def booted(text, seconds=60, fast="true"):
     scenario = Scenario('length = "%ds"' % seconds + PROXMOX % fast + text)
     with contextlib.closing(twin_gaps.Lab(scenario, harness.OURS)) as lab:
-        lab.boot()
+        lab.launch_all()
         yield lab
 
 
 def departures(lab, node):
-    return {int(left) for line in re.findall(r"was formed\..* left:([ \d]+)", lab.log_of("daemon%d" % node))
+    return {int(left) for line in re.findall(r"was formed\..* left:([ \d]+)", lab[node].log_of("daemon"))
             for left in line.split()}
 
 
@@ -69,7 +69,7 @@ class Restarts(unittest.TestCase):
             lab.play(harness.now() + 1)
             gap = max(lab.gap(1), lab.gap(3))
             harness.record("restarts", fault, "gap %.1f s" % gap)
-            return gap, any("Node 2 is in quarantine" in lab.log_of("daemon%d" % node) for node in (1, 3))
+            return gap, any("Node 2 is in quarantine" in lab[node].log_of("daemon") for node in (1, 3))
 
     def assert_loop_spares_the_others(self, fault):
         gap, quarantined = self.play(110 if harness.FULL else 45, fault)
@@ -101,10 +101,10 @@ class FlappingLine(unittest.TestCase):
         with booted(story, 75) as lab, ThreadPoolExecutor() as pool:
             played = pool.submit(lab.play, harness.now() + 1)
             harness.wait_text("the log", lambda: lab.log_of("daemon2"), "Node 3 is in quarantine, out of the ring", 40)
-            harness.wait_text("the explanation",
-                              lambda: " ".join(lab.run(2, lab.program(2, "pvecm"), "explain", check=False).split()),
+            harness.wait_text("the explanation", lambda: " ".join(
+                lab[2].run(lab[2].program("pvecm"), "explain", check=False).split()),
                               "node3 is in quarantine, out of the ring, because contact with it keeps breaking off", 10)
-            self.assertIn('"flapping"', lab.run(2, lab.program(2, "pvecm"), "explain", "-json", check=False))
+            self.assertIn('"flapping"', lab[2].run(lab[2].program("pvecm"), "explain", "-json", check=False))
             played.result()
             harness.record("another try", "node 3", "gap %.1f s" % lab.gap(3))
             self.assertLess(lab.gap(3), 60)
@@ -116,14 +116,13 @@ class FlappingLine(unittest.TestCase):
         cut = '{kind = "cut", between = [[3], [1, 2]], at = "40s", for = "6s", every = "8s", until = "190s"}'
         with booted(distant_third_node(150, cut), 300) as lab:
             for node in 1, 2, 3:
-                lab.run(node, "sh", "-ec", "mkdir -p /etc/quorate/notify.d; touch /run/messages; "
-                        "test ! -e /usr/sbin/sendmail || mount --bind /bin/true /usr/sbin/sendmail")
-                lab.write(node, "/etc/quorate/notify.d/keep", "#!/bin/sh\n(cat; echo ,) >>/run/messages\n", "755")
-                lab.lab("start", str(node), "notify%d" % node, lab.program(node, "totemctl"), "notify", "run")
+                lab[node].run("sh", "-ec", "mkdir -p /etc/quorate/notify.d; touch /run/messages; "
+                              "test ! -e /usr/sbin/sendmail || mount --bind /bin/true /usr/sbin/sendmail")
+                lab[node].write("/etc/quorate/notify.d/keep", "#!/bin/sh\n(cat; echo ,) >>/run/messages\n", "755")
+                lab[node].spawn("notify", lab[node].program("totemctl"), "notify", "run")
             lab.play(harness.now() + 1)
-            subjects = [[re.match(r".*?] (\w+: \w+ \w+ \w+)", message["subject"])[1]
-                         for message in json.loads("[%s 0]" % lab.run(node, "cat", "/run/messages"))[:-1]]
-                        for node in (1, 2, 3)]
+            subjects = [[re.match(r".*?] (\w+: \w+ \w+ \w+)", message["subject"])[1] for message in json.loads(
+                "[%s 0]" % lab[node].read("/run/messages"))[:-1]] for node in (1, 2, 3)]
         self.assertEqual(subjects, [["WARNING: Round trips between", "WARNING: node3 is flapping",
                                      "ENDED: node3 is flapping"], [], ["CRITICAL: node3 is flapping"]])
 
@@ -148,7 +147,7 @@ class FlappingLine(unittest.TestCase):
             lab.play(harness.now() + 1)
             gap = max(lab.gap(1), lab.gap(2))
             rings = [set(ring.split()) for node in (1, 2) for ring in re.findall(
-                r"Sync members\[\d\]:(.*)", lab.log_of("daemon%d" % node).split("Members[3]", 1)[1])]
+                r"Sync members\[\d\]:(.*)", lab[node].log_of("daemon").split("Members[3]", 1)[1])]
         harness.record("flapping line", "%d ms, up %g s, fast exclusion %s" % (latency, up, "yes" if fast else "no"),
                        "gap %.1f s" % gap)
         self.assertLess(gap, 45)
@@ -172,8 +171,8 @@ add_rhythms("it_is_up_for_about_25_round_trips", 420, (40, 2.1, True), (40, 2.25
 class Firewall(unittest.TestCase):
     def longest_gap(self, networks, rate, nodes):
         with booted(THREE + "networks = %d" % networks, 120) as lab:
-            lab.run(3, "nft", "add table ip wall; add chain ip wall in { type filter hook input priority 0; }; "
-                    "add rule ip wall in iifname != lo meta l4proto udp limit rate over %d/second drop" % rate)
+            lab[3].run("nft", "add table ip wall; add chain ip wall in { type filter hook input priority 0; }; "
+                       "add rule ip wall in iifname != lo meta l4proto udp limit rate over %d/second drop" % rate)
             lab.play(harness.now() + 1)
             gap = max(map(lab.gap, nodes))
             harness.record("firewall", "%d datagrams a second" % rate, "gap %.1f s" % gap)
@@ -196,8 +195,7 @@ class UnderPmxcfs(unittest.TestCase):
         self.nodes = self.lab.scenario.nodes
         for node in self.nodes:
             for call in self.CALLS:
-                self.lab.lab("start", str(node), call + str(node),
-                             sys.executable, "-S", "-c", CALLER, twin_gaps.HERE, call)
+                self.lab[node].spawn(call, sys.executable, "-S", "-c", CALLER, twin_gaps.HERE, call)
         self.wait_writes(self.nodes, harness.now())
 
     def times(self, node, call, answer, since=0):

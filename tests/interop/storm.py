@@ -6,13 +6,14 @@ import os
 import random
 import shutil
 import signal
-import subprocess
 import time
 
 import frames
 import harness
 import traces
+from corosync_conf import UDPU
 from harness import wait_for
+from knet_lab import ON_KNET
 
 CAPTURE_S = 3   # of what one of our nodes sends, in some rounds
 # For what takes a moment when the processors are free. An hour's run shares them with who knows
@@ -53,8 +54,9 @@ class Storm:
         self.dead, self.paused = set(), set()
         self.slow_returns, self.messages, self.frames, self.captures = [], 0, 0, 0
         self.crashes = self.gaps = 0  # of real ones, by their own fault
-        self.lab = test.cluster(daemons, transport=transport,
-                                totem="token_coefficient: 100\nfast_exclusion: no")
+        conf = ON_KNET if transport == "knet" else UDPU
+        self.lab = test.configured(daemons, conf, transport=transport,
+                                   totem="token_coefficient: 100\nfast_exclusion: no")
         self.nodes = self.lab.nodes()
         self.side = dict.fromkeys(self.nodes, ())  # equal: they hear each other
         self.lossy = False
@@ -69,12 +71,12 @@ class Storm:
         self.absences = {n: traces.Absences() for n in self.nodes
                          if self.lab.daemons[n] == harness.PEERS}
         self.starts = dict.fromkeys(self.nodes, 1)
-        self.lab.start()
+        self.lab.start_ring()
         for node in self.nodes:
             wait_for("daemon %d" % node, lambda n=node: self.pid(n), 10)
-            self.lab.lab("start", str(node), "watch%d" % node, harness.client("quorum_watch"))
-            self.lab.lab("start", str(node), "trace%d" % node, harness.client("cpg_trace"),
-                         self.trace_path(node), str(value % 10**6 + node), str(RATE), str(SIZE))
+            self.lab[node].spawn("watch", harness.client("quorum_watch"))
+            self.lab[node].spawn("trace", harness.client("cpg_trace"), self.trace_path(node),
+                                 str(value % 10**6 + node), str(RATE), str(SIZE))
 
     def trace_path(self, node):
         return os.path.join(self.folder, "trace%d" % node)
@@ -91,9 +93,9 @@ class Storm:
         with open(os.path.join(kept, "story"), "w") as file:
             file.write("\n".join(self.story) + "\n")
         kinds = list(self.lab.daemons.values())
-        print("---- QUORATE_SEED=%d QUORATE_RING='%d %d %s'; evidence is kept in %s\n%s" % (
-            self.seed, kinds.count(harness.OURS), kinds.count(harness.PEERS), self.lab.transport,
-            kept, "\n".join(self.story[-40:])), flush=True)
+        print("---- QUORATE_SEED=%d QUORATE_RING='%d %d %s'; evidence is kept in %s\n%s"
+              % (self.seed, kinds.count(harness.OURS), kinds.count(harness.PEERS), self.lab.settings.transport,
+                 kept, "\n".join(self.story[-40:])), flush=True)
 
     def pid(self, node):
         """The daemon's pid on this host, or None: a child of its machine's first process."""
@@ -146,7 +148,7 @@ class Storm:
 
     def start(self, node):
         self.tell("start %d" % node)
-        self.lab.start(node)
+        self.lab[node].totemd.start()
         wait_for("daemon %d" % node, lambda: self.pid(node), 10)
         self.dead.discard(node)
         self.starts[node] += 1
@@ -167,7 +169,7 @@ class Storm:
         group = group or self.some(self.nodes, self.random.choice((1, len(self.nodes) - 1)))
         rest = [n for n in self.nodes if n not in group]
         self.tell("cut %s from %s" % (group, rest))
-        self.lab.lab("partition", ",".join(map(str, group)), ",".join(map(str, rest)))
+        self.lab.partition(group, rest)
         for node in self.nodes:
             self.side[node] += (node in group,)
 
@@ -180,7 +182,7 @@ class Storm:
 
     def heal(self):
         self.tell("heal")
-        self.lab.lab("heal")
+        self.lab.heal()
         self.side = dict.fromkeys(self.nodes, ())
         self.lossy = False
 
@@ -217,7 +219,7 @@ class Storm:
         assertions. Ours sends no such join, so the sender, which the log names, must be real too."""
         found = [n for n in sorted(self.running()) if self.pid(n) is None]
         for node in found:
-            sender = traces.fatal_join(self.lab.log(node))
+            sender = traces.fatal_join(self.lab[node].totemd.log())
             self.test.assertTrue(sender and self.lab.daemons[sender] == harness.PEERS,
                                  "%s of node %d died by itself" % (self.lab.daemons[node], node))
             self.tell("corosync of node %d ends by a join of node %s" % (node, sender))
@@ -287,11 +289,11 @@ class Storm:
         """For a moment, what one of ours sends."""
         ours = [n for n in self.nodes if self.lab.daemons[n] == harness.OURS]
         node = self.random.choice([*ours, None])
-        if node and self.lab.transport != "knet":  # libknet wraps and encrypts the frames
+        if node and self.lab.settings.transport != "knet":  # libknet wraps and encrypts the frames
             self.captures += 1
-            self.lab.lab("start", str(node), "capture", "python3", frames.__file__, os.path.join(
-                self.folder, "frames%d.%d" % (self.captures, node)), str(CAPTURE_S),
-                *map(self.lab.address, ours))
+            self.lab.lab("start", str(node), "capture", "python3", frames.__file__,
+                         os.path.join(self.folder, "frames%d.%d" % (self.captures, node)),
+                         str(CAPTURE_S), *(self.lab[n].address() for n in ours))
 
     def judge_frames(self):
         found = []
@@ -329,7 +331,7 @@ class Storm:
         found = self.judge_clients(unnoticed) + self.judge_frames()
         over = [stretch for trace in self.traces.values() for stretch in trace.over]
         real = [n for n in self.nodes if self.lab.daemons[n] == harness.PEERS]
-        cut_max = traces.CUT_MAX_KNET if self.lab.transport == "knet" else traces.CUT_MAX
+        cut_max = traces.CUT_MAX_KNET if self.lab.settings.transport == "knet" else traces.CUT_MAX
         found += traces.compare(over, real, unnoticed, cut_max)
         for node, trace in self.traces.items():
             self.messages += sum(e[0] == "m" for s in trace.over for e in s.events)

@@ -12,8 +12,8 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
-import knet_lab  # noqa: E402
 import storm  # noqa: E402
+from lab import ClusterTest  # noqa: E402
 
 # (ours, peers, transport) of each ring: two in a moment, or a case for each shape, and for the large ones on both
 # transports. The seed also says who has the lowest id and so speaks for the ring.
@@ -26,7 +26,7 @@ if "QUORATE_RING" in os.environ:
 SECONDS = float(os.environ.get("QUORATE_STORM", "90" if harness.FULL else "10"))
 
 
-class StormTest(harness.LabTest):
+class StormTest(ClusterTest):
     def storms(self, rings):
         value = harness.seed()
         for place, (ours, peers, transport) in enumerate(rings):
@@ -88,7 +88,7 @@ else:
 
 @harness.long_only
 @harness.busy
-class StormOnKnet(knet_lab.OnKnet):
+class StormOnKnet(ClusterTest):
     one_ring = StormTest.one_ring
 
     def test_one_totemd(self):

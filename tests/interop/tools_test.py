@@ -12,7 +12,10 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 import harness  # noqa: E402
+from corosync_conf import KNET, UDPU  # noqa: E402
 from harness import wait_for  # noqa: E402
+from lab import ClusterTest  # noqa: E402
+from node import Daemon  # noqa: E402
 
 TOTEMCTL = os.path.join(harness.BIN, "totemctl")
 CLIENTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "clients.py")
@@ -147,7 +150,7 @@ CPGTOOL = """
 """
 
 
-class Tools(harness.LabTest):
+class Tools(ClusterTest):
     def call(self, cluster, node, program, name, words, typed="", user=()):
         """(status, stdout, stderr) of a tool that is called `name`, whatever file it is."""
         done = cluster.lab("run", str(node), *user, *harness.PEER_ENV, "bash", "-c", 'exec -a "$0" "$@"',
@@ -175,28 +178,25 @@ class Tools(harness.LabTest):
         for line in lines[1:].splitlines():
             self.assert_same(cluster, name, *shlex.split(line), **options)
 
-    def ring(self, daemon, **options):
-        cluster = self.cluster([daemon] * 3, **options)
-        cluster.start()
-        cluster.wait_members([1, 2, 3], 20)
-        return cluster
+    def started(self, daemon, **options):
+        return self.ring([daemon] * 3, UDPU, seconds=20, **options)
 
     def client(self, cluster, node, *words):
         """One of clients.py, once the daemon knows it."""
-        child = cluster.popen(node, "python3", CLIENTS, *words)
+        child = cluster[node].popen("python3", CLIENTS, *words)
         self.assertEqual(child.stdout.readline(), "ready\n")
         return child
 
 
 class EveryOption(Tools):
     def check(self, daemon):
-        cluster = self.ring(daemon, token=None)  # a busy machine must not mark a path as down between two calls
+        cluster = self.started(daemon, token=None)  # a busy machine must not mark a path as down between two calls
         for node, group in ((1, "lab_one"), (2, "lab_one"), (3, "lab_one"), (2, "back\\slash")):
-            member = cluster.popen(node, harness.client("cpg_member"), group)
+            member = cluster[node].popen(harness.client("cpg_member"), group)
             self.assertEqual(member.stdout.readline(), "joined\n")
-        cluster.write(1, "/run/tools.settings", SETTINGS)
-        cluster.write(1, "/run/tools.half", "test.three u32\n")
-        cluster.run(1, "sh", "-c", r"printf 'a\\b\200\377\000z' >/run/tools.bin")
+        cluster[1].write("/run/tools.settings", SETTINGS)
+        cluster[1].write("/run/tools.half", "test.three u32\n")
+        cluster[1].run("sh", "-c", r"printf 'a\\b\200\377\000z' >/run/tools.bin")
         self.assert_all_same(cluster, "corosync-quorumtool", QUORUMTOOL)
         self.assert_same(cluster, "corosync-quorumtool", "-s", node=2)
         self.assert_all_same(cluster, "corosync-cmapctl", CMAPCTL)
@@ -233,7 +233,7 @@ class Situations(Tools):
     """What not every ring shows, on one that does."""
 
     def test_no_daemon(self):
-        cluster = self.cluster([harness.PEERS])
+        cluster = self.configured([harness.PEERS], UDPU)
         for name, *options in (("corosync-quorumtool", "-s", "-l", "-m", "-e 1"),
                                ("corosync-cfgtool", "-s", "-n", "-R", "-L", "-H", "-a 1", "-k 1"),
                                ("corosync-cpgtool", "", "-n"),
@@ -242,22 +242,22 @@ class Situations(Tools):
                 self.assert_same(cluster, name, *line.split())
 
     def test_keygen(self):
-        cluster = self.cluster([harness.PEERS])
+        cluster = self.configured([harness.PEERS], UDPU)
         for line in ("", "-k /run/key", "-k /run/key -s 128", "--key-file=/run/key --size 4096", "-s 127",
                      "-s 4097", "-s x", "-k /nosuch/key", "-r /nosuch -k /run/key", "-l -k /run/key -r /dev/random",
                      "-h", "--json", "-x"):
             made = []
 
             def look():
-                made.append(cluster.run(1, "sh", "-c", "stat -c '%a %s %n' /run/key /etc/corosync/authkey; "
-                                                       "rm -f /run/key /etc/corosync/authkey", check=False))
+                made.append(cluster[1].run("sh", "-c", "stat -c '%a %s %n' /run/key /etc/corosync/authkey; "
+                                           "rm -f /run/key /etc/corosync/authkey", check=False))
             self.assert_same(cluster, "corosync-keygen", *line.split(), between=look)
             look()
             self.assertEqual(*made)
 
     def test_access(self):
         for daemon in (harness.PEERS, harness.OURS):
-            cluster = self.ring(daemon)
+            cluster = self.started(daemon)
             tools = ("corosync-quorumtool", "corosync-cfgtool -s", "corosync-cmapctl", "corosync-cpgtool")
             for tool in tools:
                 self.assert_same(cluster, *tool.split(), user=NOBODY)
@@ -267,37 +267,37 @@ class Situations(Tools):
 
     def test_no_quorum_provider(self):
         for daemon in (harness.PEERS, harness.OURS):
-            cluster = self.cluster([daemon])
-            cluster.write(1, CONF, cluster.conf().replace("  provider: corosync_votequorum\n", ""))
-            cluster.start()
-            wait_for("the daemon", lambda: "Name" in cluster.tool(1, "corosync-quorumtool", "-l"), 10)
+            cluster = self.configured([daemon], UDPU)
+            cluster[1].write(CONF, cluster.conf().replace("  provider: corosync_votequorum\n", ""))
+            cluster.start_ring()
+            wait_for("the daemon", lambda: "Name" in cluster[1].tool("corosync-quorumtool", "-l"), 10)
             for line in ("-s", "-l", "-m", "-e 2", "-v 1", "-f"):
                 self.assert_same(cluster, "corosync-quorumtool", *line.split())
 
     def test_links_of_knet(self):
         """Two links; then a node is gone, and then there is no quorum."""
-        cluster = self.cluster([harness.PEERS] * 3, transport="knet")
+        cluster = self.configured([harness.PEERS] * 3, KNET, secauth=False, networks=1, token=1000)
         text = re.sub(r"( +)ring0_addr: 10.99.0.(\d)\n", r"\g<0>\1ring1_addr: fd99::\2\n", cluster.conf())
-        for node in cluster.nodes():
-            cluster.write(node, CONF, text)
-        cluster.start()
+        for node in cluster:
+            node.write(CONF, text)
+        cluster.start_ring()
         cluster.wait_members([1, 2, 3], 30)
 
         def compare():
             self.assert_all_same(cluster, "corosync-cfgtool", "\n-s\n-s -b\n-a 2")
             # The MTU of a link is found out some time after it has come up, maybe between two calls.
-            wait_for("the same of cfgtool -n", lambda: (0, cluster.tool(1, "corosync-cfgtool", "-n"), "") ==
+            wait_for("the same of cfgtool -n", lambda: (0, cluster[1].tool("corosync-cfgtool", "-n"), "") ==
                      self.call(cluster, 1, TOTEMCTL, "corosync-cfgtool", ["-n"]), 20)
             self.assert_all_same(cluster, "corosync-quorumtool", "\n-s\n-l\n-l -a\n-l -ai")
 
         def wait_links(status):
             """Each link comes up and goes down by itself."""
-            wait_for(f"both links to be {status}", lambda: cluster.tool(
-                1, "corosync-cfgtool", "-s", "-b").count(f"= {status}\n") == 2, 20)
+            wait_for(f"both links to be {status}", lambda: cluster[1].tool("corosync-cfgtool", "-s", "-b").count(
+                f"= {status}\n") == 2, 20)
         wait_links("n33")
         compare()
         for gone, left, status in (3, [1, 2], "n31"), (2, [1], "n11"):
-            cluster.stop(gone)
+            cluster[gone].totemd.stop()
             cluster.wait_members(left, 20, quorate=len(left) > 1)
             wait_links(status)
             compare()
@@ -308,7 +308,7 @@ class Situations(Tools):
             self.check_quorum_device(daemon)
 
     def check_quorum_device(self, daemon):
-        cluster = self.ring(daemon, quorum="device {\n    model: net\n    votes: 1\n  }")
+        cluster = self.started(daemon, quorum="device {\n    model: net\n    votes: 1\n  }")
 
         def compare():
             self.assert_all_same(cluster, "corosync-quorumtool", "\n-s\n-l\n-l -p\n-s -H")
@@ -318,28 +318,28 @@ class Situations(Tools):
         for vote, program in ("1", os.path.join(harness.PEER, "usr/sbin/corosync-quorumtool")), ("0", TOTEMCTL):
             self.client(cluster, 1, "qdevice", "Qdevice", vote)
             state = " A,V,NMW" if vote == "1" else " A,NV,NMW"
-            wait_for("its vote", lambda: state in cluster.tool(2, "corosync-quorumtool", "-l"), 10)
+            wait_for("its vote", lambda: state in cluster[2].tool("corosync-quorumtool", "-l"), 10)
             compare()
             answer = self.call(cluster, 1, program, "corosync-quorumtool", ["-f"])
             self.assertEqual(answer, (0, "", ""))
-            self.assertNotIn(" Qdevice \n", cluster.tool(1, "corosync-quorumtool", "-s"))
-            cluster.end(1, "python3")  # or it would go on to vote for the next one
+            self.assertNotIn(" Qdevice \n", cluster[1].tool("corosync-quorumtool", "-s"))
+            cluster[1].kill("python3", wait=False)  # or it would go on to vote for the next one
 
     def test_shutdown_and_kill(self):
         for daemon in (harness.PEERS, harness.OURS):
-            cluster = self.ring(daemon)
+            cluster = self.started(daemon)
 
             def again():
                 """Whoever was ended is back."""
-                wait_for("an end", lambda: None in map(cluster.pid, cluster.nodes()), 10)
-                gone = [node for node in cluster.nodes() if cluster.pid(node) is None]
-                cluster.start(*gone)
+                wait_for("an end", lambda: any(node.totemd.pid() is None for node in cluster), 10)
+                gone = [node for node in cluster if node.totemd.pid() is None]
+                cluster.start_ring(*gone)
                 cluster.wait_members([1, 2, 3], 20)
             for answer in ("no", "silent"):
                 self.client(cluster, 2, "shutdown-tracker", answer)
                 refused = self.assert_same(cluster, "corosync-cfgtool", "-H", node=2)
                 self.assertEqual(refused[2], "Could not shutdown (error = 10)\n")
-                cluster.end(2, "python3")
+                cluster[2].kill("python3", wait=False)
 
             for answer, *options in ("yes",), ("no", "--force"):
                 def ask():
@@ -354,8 +354,8 @@ class Situations(Tools):
     @harness.long_only
     def test_reload_of_a_broken_file(self):
         for daemon in (harness.PEERS, harness.OURS):
-            cluster = self.ring(daemon)
-            cluster.write(1, CONF, cluster.conf().replace("totem {", "totem"))
+            cluster = self.started(daemon)
+            cluster[1].write(CONF, cluster.conf().replace("totem {", "totem"))
             answer = self.assert_same(cluster, "corosync-cfgtool", "-R")
             self.assertEqual(answer[0], 7)
 
@@ -378,14 +378,14 @@ class Following(Tools):
 
     def test_keys(self):
         for daemon in (harness.PEERS, harness.OURS):
-            cluster = self.ring(daemon)
+            cluster = self.started(daemon)
             for words in (("-T", "test."), ("-t", "test.one"), ("-b", "-T", "test.")):
                 followers = self.both_follow(cluster, "corosync-cmapctl", *words)
                 for child in followers:
                     self.assertEqual(child.stdout.readline(), 'Type "q" to finish\n')
                 for change in ("-s test.one u32 1", "-s test.one u32 2", "-s test.one str x",
                                "-s test.two bin /etc/hostname", "-D test."):
-                    cluster.tool(1, "corosync-cmapctl", *change.split(), check=True)
+                    cluster[1].tool("corosync-cmapctl", *change.split(), check=True)
                 for child in followers:
                     child.stdin.write("q\n")
                     child.stdin.close()
@@ -403,14 +403,14 @@ class Following(Tools):
                 heard[index] += line
 
     def test_quorum(self):
-        cluster = self.ring(harness.PEERS)
+        cluster = self.started(harness.PEERS)
         followers = self.both_follow(cluster, "corosync-quorumtool", "-m")
         heard = ["", ""]
         self.hear(followers, heard)
-        for change, node in (cluster.stop, 3), (cluster.stop, 2), (cluster.start, 2):
-            change(node)
+        for change, node in (Daemon.stop, 3), (Daemon.stop, 2), (Daemon.start, 2):
+            change(cluster[node].totemd)
             self.hear(followers, heard)
-        cluster.stop(1)
+        cluster[1].totemd.stop()
         for index, child in enumerate(followers):
             heard[index] += child.stdout.read()
         theirs, ours = [self.steady([0, text], False)[1] for text in heard]
@@ -420,7 +420,7 @@ class Following(Tools):
     def test_quorum_of_the_present_ring(self):
         """Debian's tool never shows the ring before, whatever it has heard meanwhile."""
         for daemon in (harness.PEERS, harness.OURS):
-            cluster = self.ring(daemon)
+            cluster = self.started(daemon)
             cluster.lab("start", "1", "monitor", *harness.PEER_ENV, "stdbuf", "-oL",
                         os.path.join(harness.PEER, "usr/sbin/corosync-quorumtool"), "-m")
 
@@ -431,16 +431,16 @@ class Following(Tools):
                     r"^(?:Nodes|Quorate): +(\w+)$", cluster.log_of("monitor"), re.M)[-2:] == shown, 5)
             wait_shown([1, 2, 3], "Yes")
             for expected in ("5", "3"):
-                cluster.tool(1, "corosync-quorumtool", "-e", expected, check=True)
-            for change, node, members in ((cluster.stop, 3, [1, 2]), (cluster.kill, 2, [1]),
-                                          (cluster.start, 2, [1, 2]), (cluster.start, 3, [1, 2, 3])):
-                change(node)
+                cluster[1].tool("corosync-quorumtool", "-e", expected, check=True)
+            for change, node, members in ((Daemon.stop, 3, [1, 2]), (Daemon.kill, 2, [1]),
+                                          (Daemon.start, 2, [1, 2]), (Daemon.start, 3, [1, 2, 3])):
+                change(cluster[node].totemd)
                 wait_shown(members, "Yes" if len(members) > 1 else "No")
             cluster.close()
 
     def test_quorum_at_once(self):
         """Who asks for changes is first told what is."""
-        cluster = self.ring(harness.OURS)
+        cluster = self.started(harness.OURS)
         heard = ["", ""]
         self.hear(self.both_follow(cluster, "corosync-quorumtool", "-m"), heard)
         theirs, ours = [self.steady([0, text], False)[1] for text in heard]

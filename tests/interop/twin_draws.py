@@ -87,7 +87,7 @@ def draw(number):
     settings = draw_settings(dice)
     nodes = list(range(1, len(settings.votes) + 1))
     running = sorted(dice.sample(nodes, len(nodes) - (len(nodes) > 2 and dice.random() < 0.3)))
-    steps = [("boot", *running)]
+    steps = [("switch_on", *running)]
     kinds = ["command"] * dice.choice((0, 1, 1, 2, 2)) + ["power"] * dice.choice((0, 1, 2, 2, 3))
     dice.shuffle(kinds)
     kinds.insert(max(0, len(kinds) - dice.choice((0, 0, 1, 1, 2))), "cut")
@@ -98,14 +98,14 @@ def draw(number):
         elif kind == "cut":
             steps.append(("cut", *draw_sides(dice, running, off)))
         elif off and (len(running) < 3 or dice.random() < 0.7):
-            steps.append(("boot", dice.choice(off)))
+            steps.append(("switch_on", dice.choice(off)))
             running.append(steps[-1][1])
         else:
-            steps.append((dice.choice(("shut_down", "power_off")), dice.choice(running)))
+            steps.append((dice.choice(("shut_down", "crash")), dice.choice(running)))
             running.remove(steps[-1][1])
     # A cut with one side empty would judge nothing.
     sides = next(step[1:] for step in steps if step[0] == "cut")
-    steps += [("boot", dice.choice(side)) for side in sides if not set(side) & set(running)]
+    steps += [("switch_on", dice.choice(side)) for side in sides if not set(side) & set(running)]
     return Draw(number, dice.choice(("knet", "knet", "knet", "udpu")), settings, tuple(steps))
 
 

@@ -98,7 +98,7 @@ class Lab(twin_runner.Lab):
         self.launch(machine, role, *harness.PEER_ENV, "sh", "-c",
                     'mkdir -p /run/corosync-%s; while sleep 0.5; do "$0"/%s; done' % (role, command), harness.PEER)
 
-    def boot(self):
+    def launch_all(self):
         nodes = self.scenario.nodes
         disk = ["LD_PRELOAD=" + harness.library("slow_disk"), "SLOW_DISK_SYNC=" + SYNC_TIME]
         if self.scenario.device:
@@ -107,15 +107,15 @@ class Lab(twin_runner.Lab):
             if self.scenario.device:
                 self.launch_device(node, "qdevice", "usr/sbin/corosync-qdevice -f")
             ours = self.daemon == harness.OURS and node not in self.scenario.corosync
-            self.launch(node, "daemon", *disk, *([self.program(node, "totemd")] if ours else self.peer_command), "-f")
-            cfsd = [*disk, self.program(node, "cfsd"), "-f"]
+            self.launch(node, "daemon", *disk, *([self[node].program("totemd")] if ours else self.peer_command), "-f")
+            cfsd = [*disk, self[node].program("cfsd"), "-f"]
             self.launch(node, "files", *(cfsd if self.files == "cfsd" else [*HA, "serve"]))
         self.wait_members(nodes, 60)
         votes = "Total votes: %d " % (len(nodes) + self.scenario.device)
         for node in nodes:
-            harness.wait_text("the status of node %d" % node,
-                              lambda: " ".join(self.tool(node, "corosync-quorumtool", "-s").split()), votes, 60)
-            self.run(node, *HA, "prepare", self.files, timeout=60)
+            harness.wait_text("the status of node %d"
+                              % node, lambda: " ".join(self[node].tool("corosync-quorumtool", "-s").split()), votes, 60)
+            self[node].run(*HA, "prepare", self.files, timeout=60)
 
     def set_links(self, moment):
         delayed = self.scenario.delayed_paths()
@@ -182,7 +182,7 @@ class Lab(twin_runner.Lab):
                 process.expect(0)
 
     def times(self, node, event):
-        lines = map(str.split, self.log_of("ha%d" % node).splitlines())
+        lines = map(str.split, self[node].log_of("ha").splitlines())
         return [float(words[0]) - self.zero for words in lines if words[1:2] == [event]]
 
     def gap(self, node):
@@ -198,7 +198,7 @@ def play(scenario, logs=None):
         labs = [stack.enter_context(contextlib.closing(Lab(scenario, side))) for side in (harness.OURS, harness.PEERS)]
         for lab in labs if logs else ():
             stack.callback(shutil.copytree, Path(lab.state, "log"), Path(logs, lab.daemon), dirs_exist_ok=True)
-        twin_runner.in_step(labs, "boot")
+        twin_runner.in_step(labs, "launch_all")
         zero = harness.now() + 3
         print("Time 0 is at %s, or %.3f on the monotonic clock." % (time.ctime(time.time() + 3), zero), flush=True)
         twin_runner.in_step(labs, "play", zero)

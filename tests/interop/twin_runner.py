@@ -11,6 +11,8 @@ from dataclasses import dataclass, replace
 
 import harness
 import twin_judge
+from corosync_conf import Conf
+from lab import Cluster
 
 CLIENT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "twin_client.py")
 SETTLE_SECONDS = 45
@@ -27,17 +29,10 @@ class File:
     votes: tuple = ()  # of the first nodes
 
     def text(self):
-        lines = ["totem {", "version: 2", "cluster_name: twin", "transport: " + self.transport]
-        if self.transport == "knet":
-            lines += ["crypto_cipher: aes256", "crypto_hash: sha256"]
-        lines += [*self.totem.split(", "), "}", "nodelist {"]
-        for index, node in enumerate(self.nodes):
-            lines += ["node {", *("ring%d_addr: 10.99.%d.%d" % (link, link, node) for link in range(self.links))]
-            lines += ["quorum_votes: %d" % votes for votes in self.votes[index:index + 1]]
-            lines += ["name: node%d" % node, "nodeid: %d" % node, "}"]
-        lines += ["}", "quorum {", "provider: corosync_votequorum", *self.quorum.split(", "), "}"]
-        lines += ["system {", "sched_rr: no", "}"]
-        return "\n".join(lines + ["logging {", "to_stderr: yes", "to_syslog: no", "timestamp: hires", "}", ""])
+        crypto = ["crypto_cipher: aes256", "crypto_hash: sha256"] * (self.transport == "knet")
+        return Conf(self.transport, False, self.links, totem="\n".join(crypto + self.totem.split(", ")),
+                    quorum=self.quorum.replace(", ", "\n"), cluster_name="twin",
+                    votes=dict(zip(self.nodes, self.votes))).text(self.nodes)
 
 
 class Scene:
@@ -61,22 +56,27 @@ class Story:
         self.groups = {node: [fencing] for node in fencing_on or self.machines if fencing}
 
 
-class Lab(harness.Cluster):
+class Lab(Cluster):
     def __init__(self, story, daemon):
         self.story, self.daemon, self.file = story, daemon, story.file
         self.clients = {node: twin_judge.Client(node) for node in story.machines}
         self.offsets = {}  # by node with a running client: how much of its output has been read
-        super().__init__([daemon] * len(story.machines), secauth=True, networks=story.networks)
+        super().__init__([daemon] * len(story.machines), networks=story.networks)
 
     def conf(self):
         return self.file.text()
 
     def start(self, node):
         if node not in self.offsets:
-            self.lab("start", str(node), "client%d" % node, sys.executable, "-S", CLIENT,
-                     *self.story.groups.get(node, []))
+            self[node].spawn("client", sys.executable, "-S", CLIENT, *self.story.groups.get(node, []))
             self.offsets[node] = 0
-        super().start(node)
+        self[node].totemd.start()
+
+    def crash(self, node):
+        self[node].totemd.kill()
+
+    def stop(self, node):
+        self[node].totemd.stop()
 
     def net(self, command):
         self.lab(*command.split())
@@ -84,11 +84,6 @@ class Lab(harness.Cluster):
     def wait(self, seconds):
         """The length of a fault, or of a time in which nothing may happen."""
         time.sleep(seconds)
-
-    def holder(self, name):
-        """The pid of the process that holds the namespaces of a machine, or of the switch."""
-        with open(os.path.join(self.state, name + ".pid")) as file:
-            return file.read().strip()
 
     def nft(self, *commands):
         subprocess.run(["nsenter", "-t", self.holder("switch"), "-n", "nft", "; ".join(commands)], check=True)
@@ -105,8 +100,8 @@ class Lab(harness.Cluster):
 
     def pause(self, nodes, seconds):
         """Signals through /proc of each machine, since starting `kill` there takes an unknown time."""
-        daemons = [os.open("/proc/%s/root/proc/%d" % (self.holder("node%d" % node), self.pid(node)), os.O_RDONLY)
-                   for node in nodes]
+        daemons = [os.open("/proc/%s/root/proc/%d" % (self.holder("node%d" % node), self[node].totemd.pid()),
+                           os.O_RDONLY) for node in nodes]
         for daemon in daemons:
             signal.pidfd_send_signal(daemon, signal.SIGSTOP)
         self.wait(seconds)
@@ -117,16 +112,16 @@ class Lab(harness.Cluster):
     def edit(self, nodes, changes):
         self.file = replace(self.file, **changes)
         for node in nodes:
-            self.write_files(node)
+            self[node].configure()
 
     def command(self, node, words):
-        self.tool(node, *words.split(), check=True)
+        self[node].tool(*words.split(), check=True)
 
     def service(self, machine, words):
         """Starts corosync-qnetd or corosync-qdevice."""
         program, *options = words.split()
         name = os.path.basename(program)
-        self.run(machine, "mkdir", "-p", "/run/" + name)
+        self[machine].run("mkdir", "-p", "/run/" + name)
         self.lab("start", str(machine), name, *harness.PEER_ENV, os.path.join(harness.PEER, program), *options)
 
     def follow(self):
@@ -149,7 +144,7 @@ class Lab(harness.Cluster):
         return {node: client.experience for node, client in self.clients.items()}
 
     def logs(self):
-        return "".join("---- %s on node %d\n%s" % (self.daemon, node, self.log(node)) for node in self.offsets)
+        return "".join("---- %s on node %d\n%s" % (self.daemon, node, self[node].totemd.log()) for node in self.offsets)
 
 
 def in_step(labs, method, *arguments):

@@ -31,22 +31,22 @@ class Lab(twin_runner.Lab):
         self.refused = False  # the last command
         super().__init__(story, daemon)
 
-    def boot(self, *nodes):
+    def switch_on(self, *nodes):
         for node in nodes:
             self.start(node)
             self.running.add(node)
 
     def shut_down(self, node):
         self.running.remove(node)
-        self.stop(node)
+        self[node].totemd.stop()
 
-    def power_off(self, node):
+    def crash(self, node):
         self.running.remove(node)
-        self.kill(node)
+        self[node].totemd.kill()
 
     def cut(self, *sides):
         self.sides = sides
-        self.lab("partition", *(",".join(map(str, side)) for side in sides))
+        self.partition(*sides)
 
     def ask(self, node, words):
         """A command that the daemon may refuse."""
@@ -54,39 +54,39 @@ class Lab(twin_runner.Lab):
         self.refused = self.lab("run", str(node), *harness.PEER_ENV, os.path.join(harness.PEER, "usr/sbin", program),
                                 *options, check=False, capture_output=True, timeout=60).returncode != 0
 
-    def install(self, node, settings):
+    def put_file(self, node, settings):
         text = settings.file(self.file.transport).text()
         self.written[text] = settings
-        self.write(node, CONF + ".new", text)
-        self.run(node, "mv", CONF + ".new", CONF)
+        self[node].write(CONF + ".new", text)
+        self[node].run("mv", CONF + ".new", CONF)
 
-    def settings(self, node):
+    def settings_of(self, node):
         """Of the file on its disk, which totemd may have fetched."""
-        return self.written[self.run(node, "cat", CONF)]
+        return self.written[self[node].read(CONF)]
 
     def edit_own_file(self, node, changes):
-        self.install(node, self.settings(node).edited(changes))
+        self.put_file(node, self.settings_of(node).edited(changes))
         self.ask(node, "corosync-cfgtool -R")
 
     def edit_shared_file(self, node, changes):
         """On all running nodes that this one reaches."""
         settings = self.newest(node).edited(changes)
         for each in self.group(node):
-            self.install(each, settings)
+            self.put_file(each, settings)
         self.ask(node, "corosync-cfgtool -R")
 
     def group(self, node):
         return next(tuple(sorted(self.running & set(side))) for side in self.sides if node in side)
 
     def newest(self, node):
-        return max(map(self.settings, (node, *self.group(node))), key=lambda each: each.version)
+        return max(map(self.settings_of, (node, *self.group(node))), key=lambda each: each.version)
 
     def restart_outdated(self):
         """corosync ends where totemd fetches the newer file, so its administrator copies that."""
         for node in self.running if self.daemon == harness.PEERS else ():
-            if (count := self.log(node).count(OUTDATED)) > self.outdated[node] and not self.pid(node):
+            if (count := self[node].totemd.log().count(OUTDATED)) > self.outdated[node] and not self[node].totemd.pid():
                 self.outdated[node] = count
-                self.install(node, self.newest(node))
+                self.put_file(node, self.newest(node))
                 self.start(node)
 
     def views(self):
@@ -110,7 +110,8 @@ class Lab(twin_runner.Lab):
                    for node in self.running for other in self.group(node) if not self.outdated[node])
 
     def ended(self):
-        return [node for node in sorted(self.running) if not self.clients[node].connected and not self.pid(node)]
+        return [node for node in sorted(self.running) if not self.clients[node].connected
+                and not self[node].totemd.pid()]
 
 
 def settle(labs):

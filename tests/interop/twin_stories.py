@@ -71,7 +71,7 @@ def flaps(command, down, up, times):
 
 
 def dies(node, rest):
-    return unnoticed(rest, ("kill", node), excludes=[node])
+    return unnoticed(rest, ("crash", node), excludes=[node])
 
 
 def stops(node, rest):
@@ -134,7 +134,7 @@ STALLS = [
           dies(3, TWO), stall(TWO, 4.5, allowed=fast_exclusion(TWO, 4.5)),
           pause(TWO, [2], 4.5, allowed=fast_exclusion(TWO, 4.5))),
     Story("node_dies_in_a_stall_with_wait_for_all", File("udpu", FIVE, quorum="wait_for_all: 1"), boot(FIVE),
-          unnoticed(FOUR, ("net", "blackout"), ("kill", 5), ("wait", 4), HEAL, excludes=[5],
+          unnoticed(FOUR, ("net", "blackout"), ("crash", 5), ("wait", 4), HEAL, excludes=[5],
                     allowed=fast_exclusion(FOUR, 6))),
     Story("stall_after_a_restart_and_a_reload", File("udpu", THREE), boot(THREE), restarts(3, THREE), stall(THREE, 5),
           reloads(THREE, THREE, totem="token: 2800"), stall(THREE, 5), fencing=PACEMAKER),
@@ -186,7 +186,7 @@ STARTS = [
     Story("node_stops_just_after_another_started", File("udpu", FIVE, "token: 10000"), boot(FIVE), stops(5, FOUR),
           stops(3, (1, 2, 4)), unnoticed((1, 2, 4), ("wait", 12)),
           Scene(("start", 3), ("wait", 3), ("stop", 4), ring=THREE, calm=TWO, allowed=lease_wait([3], 10))),
-    Story("crash_loop", File("udpu", THREE), boot(THREE), *[restarts(3, THREE, "kill")] * 4),
+    Story("crash_loop", File("udpu", THREE), boot(THREE), *[restarts(3, THREE, "crash")] * 4),
     Story("node_is_fenced_and_returns", File("knet", THREE), boot(THREE), dies(1, (2, 3)), joins(1, THREE),
           unnoticed(TWO, ("command", 1, "corosync-cfgtool -k 3"), excludes=[3]), fencing=DLM),
 ]
@@ -272,7 +272,7 @@ QUORUM_OPTIONS = [
           reloads(THREE, THREE, votes=()), dies(1, (2, 3))),
     Story("reload_lowers_all_votes", File("udpu", THREE, votes=(3, 3, 3)), boot(THREE),
           Scene(edit(THREE, votes=()), RELOAD, ("wait", 2), ring=THREE), stops(3, TWO)),
-    Story("lowered_expected_votes", File("udpu", THREE), boot(THREE), Scene(*each("kill", (2, 3)), minority=ONE),
+    Story("lowered_expected_votes", File("udpu", THREE), boot(THREE), Scene(*each("crash", (2, 3)), minority=ONE),
           Scene(("command", 1, "corosync-quorumtool -e 1"), ring=ONE), pause(ONE, ONE, 5),
           joins(2, TWO, allowed=lease_wait([2]))),
     Story("quorum_device", File("knet", TWO, quorum=DEVICE), boot(TWO),

@@ -86,7 +86,7 @@ def cases_of(path: Path, sizes: set[str]) -> Iterator[Case]:
                 long_only=any(getattr(each, "__unittest_skip_why__", "") == LONG_ONLY for each in marked),
                 runs_alone=any(hasattr(each, "runs_alone") for each in marked),
                 busy=any(getattr(each, "busy", None) is True for each in marked),
-                booted=getattr(cls, "systemd", False) or any(base.__name__ == "BootedTest" for base in cls.__mro__),
+                booted=getattr(cls, "systemd", False),
                 shares_set_up=any("setUpClass" in vars(base) for base in cls.__mro__ if base is not unittest.TestCase),
                 grows=bool(sizes & mentioned), starts_a_release="released" in mentioned or "the_release" in name)
 

@@ -1,58 +1,59 @@
-"""Steps that the rows and other tests of health share. `t` is the running health_lab.HealthTest."""
+"""Steps that the rows and other tests of health share."""
 
 import subprocess
 
 import changes
 import timeline
+from health_lab import systemctl, wait_healthy
 from scripts import DELAY
 
 
-def signal(t, node, name, program):
-    t.lab.shell(node, "kill -%s $(cat /run/%s.pid)" % (name, program))
+def signal(lab, node, name, program):
+    lab[node].shell("kill -%s $(cat /run/%s.pid)" % (name, program))
 
 
-def power_off(t, *nodes):
+def kill_daemons(lab, *nodes):
     for node in nodes:
-        t.lab.stop_daemons(node, signal="KILL")
+        lab[node].kill()
 
 
-def boot(t, *nodes):
+def start_units(lab, *nodes):
     for node in nodes:
-        t.systemctl(node, "start", "totemd", "cfsd")
+        systemctl(lab[node], "start", "totemd", "cfsd")
 
 
-def heal(t):
-    return lambda: t.lab.lab("heal")
+def heal(lab):
+    return lambda: lab.heal()
 
 
-def isolate(t, node):
-    t.lab.lab("partition", ",".join(str(other) for other in t.lab.nodes() if other != node), str(node))
-    t.lab.wait_members([node], 20, quorate=False)
+def isolate(lab, node):
+    lab.partition([other for other in lab if other != node], [node])
+    lab.wait_members([node], 20, quorate=False)
 
 
-def write_alone(t, node):
-    t.lab.pvecm(node, "expected", "1", "-yes")
-    t.lab.wait_writable([node])
-    t.lab.shell(node, "echo %d >/etc/pve/file" % node)
+def write_alone(lab, node):
+    lab[node].pvecm("expected", "1", "-yes")
+    lab.wait_writable([node])
+    lab[node].shell("echo %d >/etc/pve/file" % node)
 
 
-def repeat(t, node, script):
+def repeat(lab, node, script):
     """Runs `script` again and again. Returns the function that ends this."""
-    t.lab.background(node, "bash", "-c", "until test -e /run/enough; do %s; sleep 0.1; done 2>/dev/null" % script)
-    return lambda: t.lab.run(node, "touch", "/run/enough")
+    lab[node].popen("bash", "-c", "until test -e /run/enough; do %s; sleep 0.1; done 2>/dev/null" % script)
+    return lambda: lab[node].run("touch", "/run/enough")
 
 
-def add_device(t):
-    changes.install_device_programs(t.lab)
-    changes.start_arbiter(t.lab, 3)
-    t.lab.pvecm(1, "qdevice", "setup", "10.99.0.3")
-    t.wait_healthy()
+def add_device(lab):
+    changes.install_device_programs(lab)
+    changes.start_arbiter(lab[3])
+    lab[1].pvecm("qdevice", "setup", "10.99.0.3")
+    wait_healthy(lab)
 
 
-def delay_network_1(t, seconds):
-    relay = subprocess.Popen(timeline.in_switch(t.lab, "python3", "-c", DELAY.replace("0.010", seconds)),
+def delay_network_1(lab, seconds):
+    relay = subprocess.Popen(timeline.in_switch(lab, "python3", "-c", DELAY.replace("0.010", seconds)),
                              stdout=subprocess.PIPE)
-    t.lab.children.append(relay)
+    lab.children.append(relay)
     relay.stdout.readline()
-    timeline.drop(t.lab, "iifname net1port3 meta l4proto udp")
-    return lambda: [t.lab.lab("heal"), relay.kill()]
+    timeline.drop(lab, "iifname net1port3 meta l4proto udp")
+    return lambda: [lab.heal(), relay.kill()]

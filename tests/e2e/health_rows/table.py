@@ -10,7 +10,7 @@ class Row:
     plant: Callable
     # What each node lists: a cause or cause/variant, with "!" if it is critical there. The first node's remedy is run.
     seen: dict[int, str]
-    cluster: dict  # arguments of HealthTest.start
+    cluster: dict  # arguments of health_lab.health_cluster
     remedy: bool  # a command is printed
     healthy: list[int] | None  # nodes that have no problem in the end; by default all
     sample: bool
