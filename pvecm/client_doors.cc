@@ -32,8 +32,8 @@ cs_error_t open_cpg(totemctl::Door& cpg) {
 
 totem::Result<View, ClusterError> ClientDoors::look() {
     totemctl::QuorumDoors doors;
-    if (const auto error = doors.open()) {
-        return std::unexpected{explained(*error)};
+    if (const auto opened = doors.open(); !opened) {
+        return std::unexpected{explained(opened.error())};
     }
     auto view = doors.look();
     if (!view) {
@@ -44,9 +44,9 @@ totem::Result<View, ClusterError> ClientDoors::look() {
 
 totem::Result<void, ClusterError> ClientDoors::set_expected(std::uint32_t votes) {
     totemctl::QuorumDoors doors;
-    auto error = doors.open();
-    error = error ? error : doors.set_expected(votes);
-    return error ? std::unexpected{explained(*error)} : totem::Result<void, ClusterError>{};
+    auto done = doors.open();
+    done = done ? doors.set_expected(votes) : done;
+    return done ? totem::Result<void, ClusterError>{} : std::unexpected{explained(done.error())};
 }
 
 totem::Result<MapKeys, ClusterError> ClientDoors::keys(const std::string& prefix) {
@@ -85,9 +85,9 @@ totem::Result<void, ClusterError> ClientDoors::kill_node(totem::NodeId node) {
 
 totem::Result<void, ClusterError> ClientDoors::unregister_device() {
     totemctl::QuorumDoors doors;
-    auto error = doors.open();
-    error = error ? error : doors.unregister_device();
-    return error ? std::unexpected{explained(*error)} : totem::Result<void, ClusterError>{};
+    auto done = doors.open();
+    done = done ? doors.unregister_device() : done;
+    return done ? totem::Result<void, ClusterError>{} : std::unexpected{explained(done.error())};
 }
 
 totem::Result<void, ClusterError> ClientDoors::stay_in_group(std::string_view group) {

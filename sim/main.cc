@@ -34,21 +34,21 @@ int refuse(const std::string& error) {
 }
 
 // Found before the runs, which may be long.
-std::optional<std::string> report_error(const Arguments& arguments) {
+totem::Result<void> check_report(const Arguments& arguments) {
     namespace fs = std::filesystem;
     const fs::path report = arguments.report;
     std::error_code ignored;
     for (const std::string& input :
          {arguments.setup.config, arguments.setup.preflight, arguments.request.scenario}) {
         if (fs::equivalent(report, input, ignored)) {
-            return "that is an input; name another file";
+            return std::unexpected{"that is an input; name another file"};
         }
     }
     if (report.has_parent_path() && !fs::is_directory(report.parent_path(), ignored)) {
-        return "there is no directory " + report.parent_path().string();
+        return std::unexpected{"there is no directory " + report.parent_path().string()};
     }
-    return fs::is_directory(report, ignored) ? std::optional("that is a directory; name a file")
-                                             : std::nullopt;
+    return fs::is_directory(report, ignored) ? std::unexpected{"that is a directory; name a file"}
+                                             : totem::Result<void>{};
 }
 
 int print(const std::string& text) {
@@ -139,8 +139,8 @@ int run_seeds(const CLI::App& command, Arguments& arguments, const std::string& 
         }
     }
     request.layer = arguments.layer == "ring" ? sim::Layer::kRing : sim::Layer::kStack;
-    if (const auto error = sim::request_error(request)) {
-        return refuse(*error);
+    if (const auto checked = sim::check_request(request); !checked) {
+        return refuse(checked.error());
     }
     if (arguments.json) {
         return deliver(sim::ask::ask_campaign(request), arguments, line);
@@ -151,8 +151,8 @@ int run_seeds(const CLI::App& command, Arguments& arguments, const std::string& 
 int execute(const CLI::App& command, Arguments& arguments, const std::string& line) {
     const std::string& name = command.get_name();
     sim::Request& request = arguments.request;
-    if (const auto error = report_error(arguments)) {
-        return refuse("--report " + arguments.report + ": " + *error);
+    if (const auto checked = check_report(arguments); !checked) {
+        return refuse("--report " + arguments.report + ": " + checked.error());
     }
     const auto answer = [&](const auto& ask) {
         sim::name_run_for_checks(line);
@@ -183,8 +183,8 @@ int execute(const CLI::App& command, Arguments& arguments, const std::string& li
     if (request.profile == "list") {
         return print(sim::profile_list());
     }
-    if (const auto error = sim::empty_file_error(request.scenario)) {
-        return refuse(*error);
+    if (const auto checked = sim::check_not_empty(request.scenario); !checked) {
+        return refuse(checked.error());
     }
     request.seed_given = command.count("--seed") > 0;
     if (name == "run" && sim::is_scenario_file(request.scenario)) {

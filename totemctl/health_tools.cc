@@ -26,8 +26,8 @@ constexpr int kMisused = 255;
 
 totem::Result<View, health::RingError> look_at_ring() {
     QuorumDoors doors;
-    if (const auto error = doors.open()) {
-        return std::unexpected{health::RingError{error->text}};
+    if (const auto opened = doors.open(); !opened) {
+        return std::unexpected{health::RingError{opened.error().text}};
     }
     auto view = doors.look();
     if (!view) {
@@ -156,8 +156,8 @@ int run_metrics(Arguments& arguments) {
     const std::string text = metrics_text(take_snapshot());
     if (!options.output) {
         std::cout << text;
-    } else if (const auto error = health::replace_metrics_file(*options.output, text)) {
-        return misused(*error);
+    } else if (const auto written = health::replace_metrics_file(*options.output, text); !written) {
+        return misused(written.error());
     }
     return kDone;
 }

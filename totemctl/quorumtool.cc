@@ -183,21 +183,22 @@ int look(QuorumDoors& doors, const Wish& wish) {
 }
 
 int change(QuorumDoors& doors, const Wish& wish) {
-    std::optional<DoorError> error;
+    totem::Result<void, DoorError> done;
     if (wish.task == Task::kSetExpected) {
-        error = doors.votequorum() ? doors.set_expected(wish.votes)
-                                   : DoorError{std::string{kNoExpectedVotes}};
+        done = doors.votequorum() ? doors.set_expected(wish.votes)
+                                  : std::unexpected{DoorError{std::string{kNoExpectedVotes}}};
     } else if (wish.task == Task::kSetVotes) {
-        error = doors.votequorum()
-                    ? doors.set_votes(wish.node, wish.votes)
-                    : DoorError{"You cannot change node votes, corosync is not using votequorum"};
+        done = doors.votequorum()
+                   ? doors.set_votes(wish.node, wish.votes)
+                   : std::unexpected{DoorError{
+                         "You cannot change node votes, corosync is not using votequorum"}};
     } else {
-        error = doors.votequorum() ? doors.unregister_device()
-                                   : DoorError{
-                                         "You cannot unregister quorum device, corosync is "
-                                         "not using votequorum"};
+        done = doors.votequorum()
+                   ? doors.unregister_device()
+                   : std::unexpected{DoorError{
+                         "You cannot unregister quorum device, corosync is not using votequorum"}};
     }
-    return error ? complain(error->text) : kDone;
+    return done ? kDone : complain(done.error().text);
 }
 
 }  // namespace
@@ -216,8 +217,8 @@ int run_quorumtool(Arguments& arguments) {
         return complain("--json is for -s, -l and -m");
     }
     QuorumDoors doors;
-    if (const auto error = doors.open()) {
-        return complain(error->text);
+    if (const auto opened = doors.open(); !opened) {
+        return complain(opened.error().text);
     }
     switch (wish.task) {
         case Task::kStatus:

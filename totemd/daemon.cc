@@ -140,39 +140,39 @@ void Daemon::say(Severity severity, std::string_view subsystem, std::string_view
 // ---- start
 // ------------------------------------------------------------------------------------------
 
-std::optional<Failure> Daemon::open() {
+Result<void, Failure> Daemon::open() {
     for (const auto step : {&Daemon::open_seal, &Daemon::open_ring_id, &Daemon::open_votes,
                             &Daemon::open_link, &Daemon::open_doors}) {
-        if (auto failure = (this->*step)()) {
-            return failure;
+        if (auto done = (this->*step)(); !done) {
+            return done;
         }
     }
-    return std::nullopt;
+    return {};
 }
 
-std::optional<Failure> Daemon::open_link() {
+Result<void, Failure> Daemon::open_link() {
     say(Severity::kNotice, "TOTEM", transport_text(configuration_.resolved.transport));
     net::KnetCrypto first;
     if (configuration_.knet()) {
         auto crypto = knet_crypto(configuration_.cluster, command_line_.key_path());
         if (!crypto) {
-            return Failure{crypto.error(), kExitConfiguration};
+            return std::unexpected{Failure{crypto.error(), kExitConfiguration}};
         }
         first = std::move(*crypto);
     } else if (seal_) {
         say(Severity::kNotice, "TOTEM", "secauth: on: every frame is sealed (libsodium AEAD)");
     }
     if (std::string error = change_links(configuration_, &first); !error.empty()) {
-        return Failure{std::move(error), kExitTotem};
+        return std::unexpected{Failure{std::move(error), kExitTotem}};
     }
     use_links({});
-    return std::nullopt;
+    return {};
 }
 
-std::optional<Failure> Daemon::open_doors() {
+Result<void, Failure> Daemon::open_doors() {
     const auto started = server_.start();
     if (!started) {
-        return Failure{started.error(), kExitServices};
+        return std::unexpected{Failure{started.error(), kExitServices}};
     }
     if (services_.votes()) {
         say(Severity::kNotice, "QUORUM", "Using quorum provider corosync_votequorum");
@@ -182,7 +182,7 @@ std::optional<Failure> Daemon::open_doors() {
         say(Severity::kInfo, "TOTEM", configured_link_text(network));
     }
     tell_of_peers({});
-    return std::nullopt;
+    return {};
 }
 
 void Daemon::tell_of_services(std::string_view what, bool numbers) {

@@ -19,6 +19,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "totem/core/frame.h"
+#include "totem/core/result.h"
 #include "totem/group/stack.h"
 #include "totem/ipc/server.h"
 #include "totem/link/rollback_watch.h"
@@ -67,7 +68,7 @@ class Daemon final : private DriverListener {
     Daemon& operator=(Daemon&&) = delete;
 
     // Everything that can fail; the ring is not joined yet.
-    [[nodiscard]] std::optional<Failure> open();
+    [[nodiscard]] Result<void, Failure> open();
     // Joins the ring and runs until told to stop. `restarted`: this process has run one before.
     // Returns the exit status, or nothing if a new Daemon is to start from the file.
     [[nodiscard]] std::optional<int> run(bool restarted);
@@ -95,11 +96,11 @@ class Daemon final : private DriverListener {
     }
     void on_ready() override;
 
-    [[nodiscard]] std::optional<Failure> open_seal();
-    [[nodiscard]] std::optional<Failure> open_link();
-    [[nodiscard]] std::optional<Failure> open_doors();
-    [[nodiscard]] std::optional<Failure> open_ring_id();
-    [[nodiscard]] std::optional<Failure> open_votes();
+    [[nodiscard]] Result<void, Failure> open_seal();
+    [[nodiscard]] Result<void, Failure> open_link();
+    [[nodiscard]] Result<void, Failure> open_doors();
+    [[nodiscard]] Result<void, Failure> open_ring_id();
+    [[nodiscard]] Result<void, Failure> open_votes();
     void tell_of_services(std::string_view what, bool numbers);
     // Names whom this node sends to, or no longer; `before`: those of the last configuration.
     void tell_of_peers(const std::vector<config::ResolvedNode>& before);

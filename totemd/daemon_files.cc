@@ -40,13 +40,13 @@ std::vector<std::string> addresses_only_in(const std::vector<config::ResolvedNod
 // ---- key
 // --------------------------------------------------------------------------------------------
 
-std::optional<Failure> Daemon::open_seal() {
+Result<void, Failure> Daemon::open_seal() {
     if (!configuration_.sealed()) {
-        return std::nullopt;
+        return {};
     }
     auto key = cluster_key(configuration_.cluster, command_line_.key_path());
     if (!key) {
-        return Failure{key.error(), kExitConfiguration};
+        return std::unexpected{Failure{key.error(), kExitConfiguration}};
     }
     keys_.add(std::move(*key));
     services_.start_with_key(keys_.newest(), group::KeyRotation::Peers::kOnlyTotemd);
@@ -56,7 +56,7 @@ std::optional<Failure> Daemon::open_seal() {
         pool_, net::system_random());
     rejoin_.set_keys(keys_.copies(services_.keys()));
     seal_->set_nodes(node_ids(configuration_.resolved));
-    return std::nullopt;
+    return {};
 }
 
 // Only a sealed ring takes its nonces from a counter.
@@ -86,17 +86,17 @@ void Daemon::use_keys() {
 // ---- ring id
 // ----------------------------------------------------------------------------------------
 
-std::optional<Failure> Daemon::open_ring_id() {
+Result<void, Failure> Daemon::open_ring_id() {
     const std::string directory = state_directory();
     if (std::string problem = state_directory_problem(directory); !problem.empty()) {
-        return Failure{std::move(problem), kExitStateDirectory};
+        return std::unexpected{Failure{std::move(problem), kExitStateDirectory}};
     }
     diagnosis_.open(directory);
     const NodeId self = configuration_.resolved.self;
     const NumberFile file = ring_id_file(directory, self);
     const auto stored = read_number(file);
     if (!stored) {
-        return Failure{stored.error(), kExitRingId};
+        return std::unexpected{Failure{stored.error(), kExitRingId}};
     }
     memo_ = std::make_unique<RingNumberMemo>(command_line_.ring_number_path(self));
     // 0.13.0 leaves that file too, so an upgrade is not taken for a boot.
@@ -124,7 +124,7 @@ std::optional<Failure> Daemon::open_ring_id() {
         return host::record_history(directory, choice).error_or("");
     };
     ring_ids_ = std::make_unique<NumberStore>(file, done, store_warning("TOTEM"), record_history);
-    return std::nullopt;
+    return {};
 }
 
 NumberStore::Warn Daemon::store_warning(std::string_view subsystem) {
@@ -164,18 +164,18 @@ void Daemon::on_persisted(std::uint64_t seq, const std::string& problem) {
 // ---- votes ever expected
 // ----------------------------------------------------------------------------------------
 
-std::optional<Failure> Daemon::open_votes() {
+Result<void, Failure> Daemon::open_votes() {
     if (!services_.votes() || !configuration_.cluster.quorum.expected_votes_tracking) {
-        return std::nullopt;
+        return {};
     }
     const NumberFile file{state_directory(), "ev_tracking", sizeof(std::uint32_t)};
     const auto stored = read_number(file);
     if (!stored) {
         say(Severity::kError, "VOTEQ", stored.error());
-        return Failure{
-            "Service engine 'corosync_quorum' failed to load for reason "
-            "'Unable to load ev_tracking file!'",
-            kExitQuorum};
+        return std::unexpected{
+            Failure{"Service engine 'corosync_quorum' failed to load for reason "
+                    "'Unable to load ev_tracking file!'",
+                    kExitQuorum}};
     }
     if (*stored > vote_options(configuration_).expected_votes) {
         say(Severity::kNotice, "VOTEQ",
@@ -192,7 +192,7 @@ std::optional<Failure> Daemon::open_votes() {
         boost::asio::post(io_, [this, problem] { say(Severity::kError, "VOTEQ", problem); });
     };
     votes_ = std::make_unique<NumberStore>(file, done, store_warning("VOTEQ"));
-    return std::nullopt;
+    return {};
 }
 
 // ---- log files
@@ -306,8 +306,8 @@ std::string Daemon::change_links(const Configuration& next, const net::KnetCrypt
                    ? knet_.configure(next, *crypto, std::move(links), driver_.link_listener())
                    : knet_.configure(next, std::move(links), driver_.link_listener());
     }
-    const auto error = link_.configure(links, driver_.link_listener(), seal_.get());
-    return error ? error->text : "";
+    const auto done = link_.configure(links, driver_.link_listener(), seal_.get());
+    return done ? "" : done.error().text;
 }
 
 void Daemon::tell_of_peers(const std::vector<config::ResolvedNode>& before) {

@@ -53,9 +53,10 @@ std::string KnetSetup::configure(const Configuration& configuration,
     const config::KnetConfig& options = configuration.cluster.totem.knet;
     knet::Config core = knet_config(configuration);
     core.compression = net::KnetCompression::number_of(options.compression_model).value_or(0);
-    if (const auto error = transport_.configure(
-            {std::move(links), std::move(core), options.compression_level}, listener)) {
-        return error->text;
+    if (const auto done = transport_.configure(
+            {std::move(links), std::move(core), options.compression_level}, listener);
+        !done) {
+        return done.error().text;
     }
     return {};
 }

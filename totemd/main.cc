@@ -95,8 +95,8 @@ int refuse(Log& log, const ConfigurationErrors& errors) {
 std::optional<int> run_daemon(const CommandLine& line, Configuration configuration, Log& log,
                               Background& background, std::optional<ConfigurationSource>& restart) {
     Daemon daemon(line, std::move(configuration), log);
-    if (const auto failure = daemon.open()) {
-        return fail(log, *failure, __LINE__);
+    if (const auto opened = daemon.open(); !opened) {
+        return fail(log, opened.error(), __LINE__);
     }
     if (background.entered()) {
         log.detach_stderr();

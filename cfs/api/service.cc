@@ -46,10 +46,10 @@ Service::Service(const ServiceOptions& options, Backend& backend)
       on_unknown_call_(options.on_unknown_call),
       server_(server_options(options)) {}
 
-std::optional<std::string> Service::listen() {
+totem::Result<void> Service::listen() {
     server_.set_ready(true);
     const auto started = server_.start();
-    return started ? std::nullopt : std::optional(started.error());
+    return started ? totem::Result<void>{} : std::unexpected{started.error()};
 }
 
 void Service::serve() {

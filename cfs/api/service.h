@@ -17,6 +17,7 @@
 #include "cfs/api/reply_parts.h"
 #include "cfs/api/request_handler.h"
 #include "totem/core/frame.h"
+#include "totem/core/result.h"
 #include "totem/ipc/server.h"
 
 namespace cfs::api {
@@ -39,8 +40,8 @@ class Service {
     // `backend` outlives it.
     Service(const ServiceOptions& options, Backend& backend);
 
-    // Once. Says why the service cannot be offered, or nothing.
-    [[nodiscard]] std::optional<std::string> listen();
+    // Once.
+    [[nodiscard]] totem::Result<void> listen();
     // Answers at most one request of each client.
     void serve();
 

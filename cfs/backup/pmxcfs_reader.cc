@@ -19,8 +19,6 @@ namespace cfs {
 
 namespace {
 
-using Problem = std::optional<std::string>;
-
 // pmxcfs counts inodes and versions up from 1. The upper half is for the files that cfsd creates.
 constexpr std::uint64_t kPmxcfsNumbersMax = kInodeCeiling / 2 - 1;
 
@@ -37,19 +35,21 @@ std::optional<std::uint32_t> low_word(std::uint64_t number) {
     return fits ? std::optional(word) : std::nullopt;
 }
 
-Problem name_problem(const Entry& row) {
+totem::Result<void> check_row_name(const Entry& row) {
     if (row.inode == kRootInode) {
-        return row.name == "__version__" ? Problem{} : "its name must be __version__";
+        return row.name == "__version__" ? totem::Result<void>{}
+                                         : std::unexpected{"its name must be __version__"};
     }
     if (row.name.empty()) {
-        return "it has no name";
+        return std::unexpected{"it has no name"};
     }
     return check_name(row.name, kNameBytesCeiling) == Errno::kOk
-               ? Problem{}
-               : "a name has at most 1024 bytes, contains no / or NUL, and is not . or ..";
+               ? totem::Result<void>{}
+               : std::unexpected{
+                     "a name has at most 1024 bytes, contains no / or NUL, and is not . or .."};
 }
 
-Problem parse_row(sqlite::Statement& columns, Entry& row) {
+totem::Result<void> parse_row(sqlite::Statement& columns, Entry& row) {
     row.inode = Inode{columns.number()};
     row.name = columns.text();
     const bool integers = columns.number() != 0;
@@ -61,21 +61,24 @@ Problem parse_row(sqlite::Statement& columns, Entry& row) {
     const std::vector<std::byte> data = columns.blob();
     if (!integers || !writer || !mtime ||
         std::max({raw(row.inode), raw(row.parent), row.version}) > kPmxcfsNumbersMax) {
-        return "its inode, parent, version, writer, mtime or type is no integer, or out of range";
+        return std::unexpected{
+            "its inode, parent, version, writer, mtime or type is no integer, or out of range"};
     }
     const bool directory = type == static_cast<std::uint64_t>(FileType::kDirectory);
     if (!directory && type != static_cast<std::uint64_t>(FileType::kRegular)) {
-        return totem::text("its type is {}, but must be 4 (directory) or 8 (file)", type);
+        return std::unexpected{
+            totem::text("its type is {}, but must be 4 (directory) or 8 (file)", type)};
     }
     // The root's row has either type.
     row.type = directory || row.inode == kRootInode ? FileType::kDirectory : FileType::kRegular;
     if (data.size() > (row.is_directory() ? 0 : kFileBytesCeiling)) {
-        return row.is_directory() ? "it is a directory, but has data" : "it has more than 64 MiB";
+        return std::unexpected{row.is_directory() ? "it is a directory, but has data"
+                                                  : "it has more than 64 MiB"};
     }
     row.writer = NodeId{*writer};
     row.mtime = *mtime;
     row.content = content_of_bytes(data);
-    return name_problem(row);
+    return check_row_name(row);
 }
 
 // The rows of one database, checked to be a tree.
@@ -91,13 +94,13 @@ class PmxcfsRows {
         std::ranges::stable_sort(by_place_, {}, place_of);
     }
 
-    [[nodiscard]] Problem problem() const {
+    [[nodiscard]] totem::Result<void> check() const {
         if (rows_.front().inode != kRootInode) {
-            return "the row with inode 0 (\"__version__\") is missing";
+            return std::unexpected{"the row with inode 0 (\"__version__\") is missing"};
         }
-        Problem found = misplaced_row();
-        found = found ? found : unreachable_row();
-        return found ? found : duplicate_guest();
+        auto checked = check_places();
+        checked = checked ? check_reachable() : checked;
+        return checked ? check_guests() : checked;
     }
 
     // Renames entries that a virtual file or link would hide.
@@ -142,25 +145,27 @@ class PmxcfsRows {
                 std::ranges::upper_bound(by_place_, parent, {}, &Entry::parent)};
     }
 
-    [[nodiscard]] Problem misplaced_row() const {
+    [[nodiscard]] totem::Result<void> check_places() const {
         const Entry* previous = nullptr;
         for (const Entry* row : by_place_) {
             const auto parent = std::ranges::lower_bound(rows_, row->parent, {}, &Entry::inode);
             const bool exists = parent != rows_.end() && parent->inode == row->parent;
             if (!exists || !parent->is_directory()) {
-                return totem::text("{}: its parent {}{}", row_label(*row), raw(row->parent),
-                                   exists ? " is not a directory" : " is missing");
+                return std::unexpected{totem::text("{}: its parent {}{}", row_label(*row),
+                                                   raw(row->parent),
+                                                   exists ? " is not a directory" : " is missing")};
             }
             if (previous != nullptr && place_of(previous) == place_of(row)) {
-                return row_label(*row) + ": its directory has that name twice, also in " +
-                       row_label(*previous);
+                return std::unexpected{row_label(*row) +
+                                       ": its directory has that name twice, also in " +
+                                       row_label(*previous)};
             }
             previous = row;
         }
-        return std::nullopt;
+        return {};
     }
 
-    [[nodiscard]] Problem unreachable_row() const {
+    [[nodiscard]] totem::Result<void> check_reachable() const {
         std::vector<Inode> reached{kRootInode};
         for (std::size_t next = 0; next < reached.size(); ++next) {
             for (const Entry* row : children(reached[next])) {
@@ -171,8 +176,9 @@ class PmxcfsRows {
         const auto lost = std::ranges::find_if(rows_, [&](const Entry& row) {
             return row.is_directory() && !std::ranges::binary_search(reached, row.inode);
         });
-        return lost == rows_.end() ? Problem{}
-                                   : row_label(*lost) + ": its parents do not lead to the root";
+        return lost == rows_.end()
+                   ? totem::Result<void>{}
+                   : std::unexpected{row_label(*lost) + ": its parents do not lead to the root"};
     }
 
     // The children of `parents` whose names are wanted.
@@ -187,7 +193,7 @@ class PmxcfsRows {
         return found;
     }
 
-    [[nodiscard]] Problem duplicate_guest() const {
+    [[nodiscard]] totem::Result<void> check_guests() const {
         auto level = below({&rows_.front()}, [](const auto& name) { return name == "nodes"; });
         level = below(level, is_node_name);
         level = below(level, [](const auto& name) { return guest_type(name).has_value(); });
@@ -195,11 +201,12 @@ class PmxcfsRows {
         std::map<std::string, const Entry*> guests;
         for (const Entry* row : level) {
             if (!row->is_directory() && !guests.emplace(row->name, row).second) {
-                return row_label(*row) + ": that guest has a second configuration, in " +
-                       row_label(*guests.at(row->name));
+                return std::unexpected{row_label(*row) +
+                                       ": that guest has a second configuration, in " +
+                                       row_label(*guests.at(row->name))};
             }
         }
-        return std::nullopt;
+        return {};
     }
 
     std::vector<Entry> rows_;
@@ -212,12 +219,12 @@ class PmxcfsReader {
 
     totem::Result<PmxcfsDatabase, StoreError> read() {
         std::vector<Entry> rows;
-        auto failure = open();
-        failure = failure ? failure : read_rows(rows);
-        failure = failure ? failure : read_flags(rows);
-        failure = failure ? failure : check_pages();
-        if (failure) {
-            return std::unexpected{*failure};
+        auto done = open();
+        done = done ? read_rows(rows) : done;
+        done = done ? read_flags(rows) : done;
+        done = done ? check_pages() : done;
+        if (!done) {
+            return std::unexpected{done.error()};
         }
         if (rows.empty() && has_table("quorate_backup")) {
             return std::unexpected{damaged("it is a backup, but all its rows are gone")};
@@ -226,8 +233,8 @@ class PmxcfsReader {
             return PmxcfsDatabase{};
         }
         PmxcfsRows tree(std::move(rows));
-        if (const Problem problem = tree.problem()) {
-            return std::unexpected{damaged(*problem)};
+        if (const auto checked = tree.check(); !checked) {
+            return std::unexpected{damaged(checked.error())};
         }
         std::vector<std::string> notes;
         tree.rename_hidden(notes);
@@ -235,8 +242,8 @@ class PmxcfsReader {
         if (!state) {
             return std::unexpected{damaged(to_string(state.error()))};
         }
-        if (const Problem problem = overlong_path(state->tree())) {
-            return std::unexpected{damaged(*problem)};
+        if (const auto checked = check_paths(state->tree()); !checked) {
+            return std::unexpected{damaged(checked.error())};
         }
         const bool altered = fails_checksum(state->tree());
         return PmxcfsDatabase{std::move(*state), std::move(notes), altered};
@@ -253,16 +260,18 @@ class PmxcfsReader {
         return table.bind_text(name).step();
     }
 
-    std::optional<StoreError> open() {
+    totem::Result<void, StoreError> open() {
         std::error_code error;
         const std::string real = std::filesystem::canonical(path_, error);
         if (error) {
-            return StoreError{StoreErrorKind::kFailed, path_ + ": " + error.message()};
+            return std::unexpected{
+                StoreError{StoreErrorKind::kFailed, path_ + ": " + error.message()}};
         }
         // SQLite takes an empty file for a database, and deletes its log.
         if (!std::filesystem::is_regular_file(real, error) ||
             std::filesystem::is_empty(real, error)) {
-            return StoreError{StoreErrorKind::kNotOurs, path_ + ": is empty, or no regular file"};
+            return std::unexpected{
+                StoreError{StoreErrorKind::kNotOurs, path_ + ": is empty, or no regular file"}};
         }
         // Without locks and in exclusive mode, SQLite indexes the log in memory, not in a file.
         const bool logged = std::filesystem::exists(real + "-wal", error) ||
@@ -274,20 +283,20 @@ class PmxcfsReader {
             !sqlite::execute(database_,
                              "PRAGMA locking_mode = EXCLUSIVE; PRAGMA trusted_schema = OFF;"
                              "SELECT count(*) FROM sqlite_master")) {
-            return sqlite::error_of(database_, path_, "cannot be read");
+            return std::unexpected{sqlite::error_of(database_, path_, "cannot be read")};
         }
         // SQLite then refuses a longer value before it reads it.
         sqlite3_limit(database_.get(), SQLITE_LIMIT_LENGTH, kFileBytesCeiling + 4096);
         if (!has_table("tree")) {
-            return StoreError{StoreErrorKind::kNotOurs,
-                              path_ +
-                                  ": is neither a database of pmxcfs nor a file of pvecm "
-                                  "backup: it has no table 'tree'"};
+            return std::unexpected{
+                StoreError{StoreErrorKind::kNotOurs,
+                           path_ + ": is neither a database of pmxcfs nor a file of pvecm "
+                                   "backup: it has no table 'tree'"}};
         }
-        return std::nullopt;
+        return {};
     }
 
-    std::optional<StoreError> read_rows(std::vector<Entry>& rows) {
+    totem::Result<void, StoreError> read_rows(std::vector<Entry>& rows) {
         sqlite::Statement columns(
             database_,
             "SELECT inode, name, typeof(inode) = 'integer' AND typeof(parent) = 'integer' AND "
@@ -296,28 +305,29 @@ class PmxcfsReader {
             "parent, version, writer, mtime, type, data FROM tree ORDER BY inode");
         while (columns.step()) {
             Entry row;
-            if (const Problem problem = parse_row(columns, row)) {
-                return damaged(row_label(row) + ": " + *problem);
+            if (const auto parsed = parse_row(columns, row); !parsed) {
+                return std::unexpected{damaged(row_label(row) + ": " + parsed.error())};
             }
             if (!rows.empty() && rows.back().inode >= row.inode) {
-                return damaged(row_label(row) + ": it is duplicated or out of order");
+                return std::unexpected{
+                    damaged(row_label(row) + ": it is duplicated or out of order")};
             }
             rows.push_back(std::move(row));
         }
         if (!columns.failed()) {
-            return std::nullopt;
+            return {};
         }
         const std::string which =
             rows.empty() ? "the first row" : "what follows " + row_label(rows.back());
-        return sqlite3_errcode(database_.get()) == SQLITE_TOOBIG
-                   ? damaged(which + ": it has more than 64 MiB")
-                   : sqlite::error_of(database_, path_, which + " cannot be read");
+        return std::unexpected{sqlite3_errcode(database_.get()) == SQLITE_TOOBIG
+                                   ? damaged(which + ": it has more than 64 MiB")
+                                   : sqlite::error_of(database_, path_, which + " cannot be read")};
     }
 
     // pmxcfs may have removed a flagged file since.
-    std::optional<StoreError> read_flags(std::vector<Entry>& rows) {
+    totem::Result<void, StoreError> read_flags(std::vector<Entry>& rows) {
         if (!has_table("quorate_owner_only")) {
-            return std::nullopt;
+            return {};
         }
         sqlite::Statement flagged(database_, "SELECT inode FROM quorate_owner_only");
         while (flagged.step()) {
@@ -327,19 +337,21 @@ class PmxcfsReader {
                 row->owner_only = true;
             }
         }
-        return flagged.failed()
-                   ? std::optional(sqlite::error_of(database_, path_, "cannot be read"))
-                   : std::nullopt;
+        if (flagged.failed()) {
+            return std::unexpected{sqlite::error_of(database_, path_, "cannot be read")};
+        }
+        return {};
     }
 
-    std::optional<StoreError> check_pages() {
+    totem::Result<void, StoreError> check_pages() {
         sqlite::Statement check(database_, "PRAGMA quick_check(1)");
         if (!check.step()) {
-            return sqlite::error_of(database_, path_, "cannot be checked");
+            return std::unexpected{sqlite::error_of(database_, path_, "cannot be checked")};
         }
         std::string verdict = check.text();
         std::ranges::replace(verdict, '\n', ' ');
-        return verdict == "ok" ? std::nullopt : std::optional(damaged(verdict));
+        return verdict == "ok" ? totem::Result<void, StoreError>{}
+                               : std::unexpected{damaged(verdict)};
     }
 
     // A higher version means that pmxcfs has worked on the backup, which is no damage.
@@ -367,14 +379,14 @@ totem::Result<PmxcfsDatabase, StoreError> read_pmxcfs_database(const std::string
     }
 }
 
-std::optional<std::string> overlong_path(const TreeView& tree) {
+totem::Result<void> check_paths(const TreeView& tree) {
     const EntryRef entry = overlong_below(tree);
     if (!entry) {
-        return std::nullopt;
+        return {};
     }
-    return totem::text(
-        "a path may have 4096 bytes, and that of inode {} is longer. It begins with {}",
-        raw(entry->inode), quoted_name(tree.path_of(entry->inode).substr(0, 60)));
+    return std::unexpected{
+        totem::text("a path may have 4096 bytes, and that of inode {} is longer. It begins with {}",
+                    raw(entry->inode), quoted_name(tree.path_of(entry->inode).substr(0, 60)))};
 }
 
 std::string quoted_name(std::string_view name) {

@@ -3,12 +3,12 @@
 // Source: docs/internals/files.md, "The backup format".
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "cfs/core/tree/state.h"
+#include "totem/core/result.h"
 
 namespace cfs {
 
@@ -23,9 +23,9 @@ struct PmxcfsDatabase {
 [[nodiscard]] totem::Result<PmxcfsDatabase, StoreError> read_pmxcfs_database(
     const std::string& path);
 
-// Names a path that is too long for system calls, if the tree has one. The reader refuses such a
+// Fails if the tree has a path that is too long for system calls. The reader refuses such a
 // tree, so its callers may recurse over directories and build every path.
-[[nodiscard]] std::optional<std::string> overlong_path(const TreeView& tree);
+[[nodiscard]] totem::Result<void> check_paths(const TreeView& tree);
 
 // In double quotes, with escapes for control characters.
 [[nodiscard]] std::string quoted_name(std::string_view name);

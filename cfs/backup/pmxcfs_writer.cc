@@ -94,12 +94,12 @@ DatabaseDraft::~DatabaseDraft() {
     }
 }
 
-std::optional<StoreError> DatabaseDraft::write(const TreeView& tree, Purpose purpose) {
+totem::Result<void, StoreError> DatabaseDraft::write(const TreeView& tree, Purpose purpose) {
     // SQLite gives names such as "file:x" a meaning.
     std::string name = (path_.starts_with('/') ? "" : "./") + path_ + ".partial-XXXXXX";
     const int fd = ::mkostemp(name.data(), O_CLOEXEC);
     if (fd < 0) {
-        return sqlite::system_error(path_, "cannot be created");
+        return std::unexpected{sqlite::system_error(path_, "cannot be created")};
     }
     ::close(fd);
     draft_ = name;
@@ -113,25 +113,27 @@ std::optional<StoreError> DatabaseDraft::write(const TreeView& tree, Purpose pur
     written = written && (purpose != Purpose::kBackup ||
                           write_checksum(database, entries.front()->version, digest_));
     if (!written || !sqlite::execute(database, "COMMIT")) {
-        return sqlite::error_of(database, path_, "cannot be written");
+        return std::unexpected{sqlite::error_of(database, path_, "cannot be written")};
     }
     database.reset();
-    return sqlite::sync_file(draft_)
-               ? std::nullopt
-               : std::optional(sqlite::system_error(path_, "cannot be synced to disk"));
+    if (!sqlite::sync_file(draft_)) {
+        return std::unexpected{sqlite::system_error(path_, "cannot be synced to disk")};
+    }
+    return {};
 }
 
-std::optional<StoreError> DatabaseDraft::publish(bool replace) {
+totem::Result<void, StoreError> DatabaseDraft::publish(bool replace) {
     const unsigned flags = replace ? 0 : RENAME_NOREPLACE;
     // NFS does not know the flag, and other filesystems have no links.
     if (::renameat2(AT_FDCWD, draft_.c_str(), AT_FDCWD, path_.c_str(), flags) != 0 &&
         (errno != EINVAL || ::link(draft_.c_str(), path_.c_str()) != 0)) {
-        return sqlite::system_error(path_, "cannot be created");
+        return std::unexpected{sqlite::system_error(path_, "cannot be created")};
     }
     ::unlink(std::exchange(draft_, {}).c_str());
-    return totem::host::sync_directory_of(path_)
-               ? std::nullopt
-               : std::optional(sqlite::system_error(path_, "cannot be synced to disk"));
+    if (!totem::host::sync_directory_of(path_)) {
+        return std::unexpected{sqlite::system_error(path_, "cannot be synced to disk")};
+    }
+    return {};
 }
 
 std::vector<std::string> pmxcfs_objections(const TreeView& tree, AccessRules rules) {

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +11,7 @@
 #include "cfs/core/tree/access.h"
 #include "cfs/core/tree/store.h"
 #include "cfs/core/tree/tree_view.h"
+#include "totem/core/result.h"
 
 namespace cfs {
 
@@ -29,11 +29,11 @@ class DatabaseDraft {
     DatabaseDraft& operator=(DatabaseDraft&&) = delete;
 
     // Equal trees give equal rows, on any node.
-    [[nodiscard]] std::optional<StoreError> write(const TreeView& tree, Purpose purpose);
+    [[nodiscard]] totem::Result<void, StoreError> write(const TreeView& tree, Purpose purpose);
     // After write(): the digest of the tree that reading the database gives.
     [[nodiscard]] const Digest& digest() const noexcept { return digest_; }
     // Durable when it returns. Without `replace` it fails if the path exists.
-    [[nodiscard]] std::optional<StoreError> publish(bool replace);
+    [[nodiscard]] totem::Result<void, StoreError> publish(bool replace);
 
   private:
     std::string path_;

@@ -80,13 +80,13 @@ void Daemon::set_debug(bool on) {
 
 // ---- opening ------------------------------------------------------------------------------------
 
-std::optional<Failure> Daemon::open() {
+totem::Result<void, Failure> Daemon::open() {
     // Every other thread is to leave these to us.
     const sigset_t signals = our_signals();
     ::pthread_sigmask(SIG_BLOCK, &signals, nullptr);
     set_debug(line_.debug);
-    if (auto failure = lock()) {
-        return failure;
+    if (auto locked = lock(); !locked) {
+        return locked;
     }
     const std::jthread listener([this](const std::stop_token& opened) { listen(opened); });
     return open_all();
@@ -110,18 +110,18 @@ void Daemon::listen(const std::stop_token& opened) {
     }
 }
 
-std::optional<Failure> Daemon::open_all() {
+totem::Result<void, Failure> Daemon::open_all() {
     opening_ = "reading pmxcfs's database; the next start repeats that";
-    if (auto failure = meet_pmxcfs()) {
-        return failure;
+    if (auto met = meet_pmxcfs(); !met) {
+        return met;
     }
     opening_ = "opening the database (the disk does not answer)";
-    if (auto failure = open_store()) {
-        return failure;
+    if (auto opened = open_store(); !opened) {
+        return opened;
     }
     opening_ = "mounting the files";
-    if (auto failure = refuse_strange_files()) {
-        return failure;
+    if (auto checked = refuse_strange_files(); !checked) {
+        return checked;
     }
     decide_mode();
     warn_of_dangling_links();
@@ -157,8 +157,8 @@ std::optional<Failure> Daemon::open_all() {
         catch_up_.emplace(clock_now(), [this](const auto& text) { say(Severity::kWarning, text); });
         holds_readers_ = true;
     }
-    if (auto problem = files_lost_ ? std::nullopt : mount_->open_session()) {
-        return Failure{*problem, kExitStart};
+    if (const auto done = files_lost_ ? totem::Result<void>{} : mount_->open_session(); !done) {
+        return std::unexpected{Failure{done.error(), kExitStart}};
     }
     start_host_files();
     group_->start(*store_, std::move(*loaded_));
@@ -166,7 +166,7 @@ std::optional<Failure> Daemon::open_all() {
     history_->start();
     control_->start(*store_);
     wait_until_ready();
-    return std::nullopt;
+    return {};
 }
 
 // A ring daemon that does not run yet waits for this start. It brings no files meanwhile, and needs
@@ -202,8 +202,8 @@ void Daemon::serve_files() {
         return;
     }
     files_lost_ = false;
-    if (auto problem = mount_->start()) {
-        fail(*problem);
+    if (const auto started = mount_->start(); !started) {
+        fail(started.error());
         return;
     }
     store_alerts_.files_fetched();
@@ -212,22 +212,23 @@ void Daemon::serve_files() {
     say(Severity::kNotice, totem::text("{} is mounted", line_.mount_path()));
 }
 
-std::optional<Failure> Daemon::lock() {
+totem::Result<void, Failure> Daemon::lock() {
     std::error_code error;
     const std::filesystem::path path = line_.pid_path();
     std::filesystem::create_directories(path.parent_path(), error);
     auto acquired = PidFile::acquire(path);
     if (!acquired) {
         const bool in_use = acquired.error().kind == totem::process::PidFileProblem::Kind::kInUse;
-        return Failure{in_use ? totem::text("another cfsd serves {} already", line_.mount_path())
-                              : totem::text("{}: {}", path.string(), acquired.error().reason),
-                       kExitStart};
+        return std::unexpected{
+            Failure{in_use ? totem::text("another cfsd serves {} already", line_.mount_path())
+                           : totem::text("{}: {}", path.string(), acquired.error().reason),
+                    kExitStart}};
     }
     pid_file_ = std::make_unique<PidFile>(std::move(*acquired));
-    return std::nullopt;
+    return {};
 }
 
-std::optional<Failure> Daemon::meet_pmxcfs() {
+totem::Result<void, Failure> Daemon::meet_pmxcfs() {
     takeover_ = take_over(line_);
     for (const std::string& text : takeover_.notices) {
         say(Severity::kNotice, text);
@@ -235,16 +236,16 @@ std::optional<Failure> Daemon::meet_pmxcfs() {
     for (const std::string& text : takeover_.warnings) {
         say(Severity::kWarning, text);
     }
-    return takeover_.refusal.empty() ? std::nullopt
-                                     : std::optional(Failure{takeover_.refusal, kExitStart});
+    return takeover_.refusal.empty() ? totem::Result<void, Failure>{}
+                                     : std::unexpected{Failure{takeover_.refusal, kExitStart}};
 }
 
-std::optional<Failure> Daemon::open_store() {
+totem::Result<void, Failure> Daemon::open_store() {
     const std::filesystem::path path = line_.database_path();
     auto opened =
         cfs::open_store(line_, [this](const StoreEvent& event) { store_alerts_.report(event); });
     if (!opened) {
-        return Failure{with_advice(opened.error(), line_), kExitStart};
+        return std::unexpected{Failure{with_advice(opened.error(), line_), kExitStart}};
     }
     loaded_ = std::move(opened->loaded);
     replay_ = std::move(opened->replay);
@@ -267,7 +268,7 @@ std::optional<Failure> Daemon::open_store() {
     say(Severity::kNotice,
         totem::text("{}: {} files and directories, {} bytes, version {}", path.string(),
                     summary.inodes - 1, summary.bytes, loaded_->state.tree().version()));
-    return std::nullopt;
+    return {};
 }
 
 void Daemon::decide_mode() {

@@ -31,6 +31,7 @@
 #include "cfs/daemon/store_thread.h"
 #include "cfs/daemon/web_access.h"
 #include "cfs/fuse/mount.h"
+#include "totem/core/result.h"
 #include "totem/process/log.h"
 #include "totem/process/process.h"
 
@@ -48,23 +49,23 @@ class Daemon {
 
     // Everything that can fail, up to the mounted filesystem. Who is told to stop meanwhile stops
     // in time: run() ends at once, or the process ends in here when something is stuck.
-    [[nodiscard]] std::optional<totem::process::Failure> open();
+    [[nodiscard]] totem::Result<void, totem::process::Failure> open();
     // Until told to stop; the exit status. May end the process itself, when something is stuck.
     [[nodiscard]] int run();
 
   private:
     using Deadline = std::chrono::steady_clock::time_point;
 
-    [[nodiscard]] std::optional<totem::process::Failure> open_all();
+    [[nodiscard]] totem::Result<void, totem::process::Failure> open_all();
     void listen(const std::stop_token& opened);
-    [[nodiscard]] std::optional<totem::process::Failure> lock();
-    [[nodiscard]] std::optional<totem::process::Failure> meet_pmxcfs();
-    [[nodiscard]] std::optional<totem::process::Failure> open_store();
+    [[nodiscard]] totem::Result<void, totem::process::Failure> lock();
+    [[nodiscard]] totem::Result<void, totem::process::Failure> meet_pmxcfs();
+    [[nodiscard]] totem::Result<void, totem::process::Failure> open_store();
     void wait_until_ready();
     void serve_files();
     void decide_mode();
     void warn_of_dangling_links();
-    [[nodiscard]] std::optional<totem::process::Failure> refuse_strange_files() const;
+    [[nodiscard]] totem::Result<void, totem::process::Failure> refuse_strange_files() const;
     void make_history();
     void make_control();
     void make_group();

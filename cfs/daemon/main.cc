@@ -27,9 +27,9 @@ using totem::process::Severity;
 
 int serve(const CommandLine& line, totem::process::Log& log, Background& background) {
     Daemon daemon(line, log);
-    if (const auto failure = daemon.open()) {
-        log.write(Severity::kError, "MAIN", failure->text);
-        return failure->exit_code;
+    if (const auto opened = daemon.open(); !opened) {
+        log.write(Severity::kError, "MAIN", opened.error().text);
+        return opened.error().exit_code;
     }
     if (background.entered()) {
         log.detach_stderr();

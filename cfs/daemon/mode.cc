@@ -10,21 +10,21 @@ namespace cfs {
 
 // Replicas compare positions in one history. Of two histories the one with more epochs would take
 // the place of the other, however many nodes have that.
-std::optional<totem::process::Failure> Daemon::refuse_strange_files() const {
+totem::Result<void, totem::process::Failure> Daemon::refuse_strange_files() const {
     const EntryRef ours = loaded_->state.tree().child(kRootInode, "corosync.conf");
     const auto host = totem::process::read_file(line_.corosync_conf());
     if (line_.local || !ours || ours->is_directory() || !host) {
-        return std::nullopt;
+        return {};
     }
     const std::string strange = strange_cluster(text_of(*ours), *host);
     if (strange.empty()) {
-        return std::nullopt;
+        return {};
     }
     const std::string database = line_.database_path();
-    return totem::process::Failure{
+    return std::unexpected{totem::process::Failure{
         database + ": this database holds the files " + strange + ". Move " + database +
             "* away and start cfsd again, or correct the name in " + line_.corosync_conf(),
-        kExitStart};
+        kExitStart}};
 }
 
 Mode mode_of(const ModeFacts& facts) {

@@ -39,8 +39,10 @@ totem::Result<OpenedStore, StoreError> open_store(const CommandLine& line,
     OpenedStore opened;
     opened.store = std::make_unique<RepairingStore>(
         SqliteOptions{path.string(), line.backup_directory()}, report);
-    if (auto failed = opened.store->open(in_cluster, opened.loaded.state, opened.loaded.promise)) {
-        return std::unexpected{std::move(*failed)};
+    if (const auto done =
+            opened.store->open(in_cluster, opened.loaded.state, opened.loaded.promise);
+        !done) {
+        return std::unexpected{done.error()};
     }
     auto backlog = BacklogFile(line.backlog_path()).open(*opened.store, line.backup_directory());
     if (!backlog) {
@@ -64,8 +66,8 @@ totem::Result<OpenedStore, StoreError> open_store(const CommandLine& line,
 }
 
 int run_store_backlog(const CommandLine& line, std::ostream& err) {
-    if (const auto problem = TakeoverFiles(line).store_unfinished_stop()) {
-        err << "cfsd: warning: " << *problem << '\n';
+    if (const auto stored = TakeoverFiles(line).store_unfinished_stop(); !stored) {
+        err << "cfsd: warning: " << stored.error() << '\n';
     }
     BacklogFile file(line.backlog_path());
     if (std::error_code error; !std::filesystem::exists(file.path(), error) && !error) {
@@ -73,17 +75,17 @@ int run_store_backlog(const CommandLine& line, std::ostream& err) {
     }
     const auto opened = open_store(
         line, [&err](const StoreEvent& event) { err << "cfsd: " << event.text << '\n'; });
-    const auto failed =
-        opened ? file.flush(opened->replay, *opened->store) : std::optional(opened.error());
-    if (!failed) {
+    const auto flushed =
+        opened ? file.flush(opened->replay, *opened->store) : std::unexpected{opened.error()};
+    if (flushed) {
         return 0;
     }
-    if (failed->kind == StoreErrorKind::kInUse) {
+    if (flushed.error().kind == StoreErrorKind::kInUse) {
         err << "cfsd: cfsd runs on this database: stop it first (systemctl stop cfsd)\n";
     } else {
         err << "cfsd: the changes in " << file.path()
-            << " are not on disk, and this node loses them when it goes down: " << failed->text
-            << ". Fix that, and run cfsd --store-backlog\n";
+            << " are not on disk, and this node loses them when it goes down: "
+            << flushed.error().text << ". Fix that, and run cfsd --store-backlog\n";
     }
     return 1;
 }

@@ -60,13 +60,13 @@ Mount::Mount(Files& files, MountOptions options)
 
 Mount::~Mount() { stop(); }
 
-std::optional<std::string> Mount::open_session() {
-    if (auto problem = prepare_mount_point(options_.path, options_.rules)) {
-        return problem;
+totem::Result<void> Mount::open_session() {
+    if (auto prepared = prepare_mount_point(options_.path, options_.rules); !prepared) {
+        return prepared;
     }
     wake_ = ::eventfd(0, EFD_CLOEXEC);
     if (wake_ < 0) {
-        return options_.path + ": cannot create an eventfd";
+        return std::unexpected{options_.path + ": cannot create an eventfd"};
     }
     std::string words = "default_permissions,nosuid,nodev";
     words += options_.user == 0 ? ",allow_other" : "";
@@ -74,31 +74,32 @@ std::optional<std::string> Mount::open_session() {
     session_ = fuse_session_new(arguments.get(), &kernel_calls(), sizeof(fuse_lowlevel_ops),
                                 server_.get());
     if (session_ == nullptr) {
-        return options_.path + ": cannot create a FUSE session";
+        return std::unexpected{options_.path + ": cannot create a FUSE session"};
     }
     if (fuse_session_mount(session_, options_.path.c_str()) != 0) {
         fuse_session_destroy(std::exchange(session_, nullptr));
-        return options_.path + ": cannot mount (is there a /dev/fuse, and the right to mount?)";
+        return std::unexpected{options_.path +
+                               ": cannot mount (is there a /dev/fuse, and the right to mount?)"};
     }
     // The loop polls, and a request can be taken back by the kernel between poll and read.
     const int fd = fuse_session_fd(session_);
     ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);  // NOLINT(hicpp-signed-bitwise)
-    return std::nullopt;
+    return {};
 }
 
-std::optional<std::string> Mount::start() {
+totem::Result<void> Mount::start() {
     if (loop_.joinable()) {
-        return std::nullopt;
+        return {};
     }
-    if (auto problem = session_ == nullptr ? open_session() : std::nullopt) {
-        return problem;
+    if (auto opened = session_ == nullptr ? open_session() : totem::Result<void>{}; !opened) {
+        return opened;
     }
     notifier_->start([this](const Notifier::Forget& what) {
         // Whatever the kernel says: what it does not know it has nothing to forget of.
         fuse_lowlevel_notify_inval_inode(session_, raw(what.inode), what.pages ? 0 : -1, 0);
     });
     loop_ = std::thread([this] { run(); });
-    return std::nullopt;
+    return {};
 }
 
 void Mount::run() {

@@ -19,6 +19,7 @@
 #include "cfs/fuse/files.h"
 #include "cfs/fuse/mount_point.h"
 #include "cfs/fuse/views.h"
+#include "totem/core/result.h"
 
 struct fuse_session;
 
@@ -50,11 +51,11 @@ class Mount {
     Mount(Mount&&) = delete;
     Mount& operator=(Mount&&) = delete;
 
-    // Only mounts, so that callers wait until start(). Says what is wrong in one line, or nothing.
-    [[nodiscard]] std::optional<std::string> open_session();
-    // Mounts unless that is done, and begins to serve. Says what is wrong in one line, or nothing.
+    // Only mounts, so that callers wait until start(). Says what is wrong in one line.
+    [[nodiscard]] totem::Result<void> open_session();
+    // Mounts unless that is done, and begins to serve. Says what is wrong in one line.
     // It throws if it gets no thread, and another call then does what is left.
-    [[nodiscard]] std::optional<std::string> start();
+    [[nodiscard]] totem::Result<void> start();
     // Unmounts, whoever still uses it, and answers every request that waits (ETIMEDOUT: nobody
     // knows whether it happened). Waits for nobody outside.
     void stop();

@@ -48,27 +48,28 @@ std::optional<int> probe(const std::string& path, std::chrono::milliseconds pati
     return answer.get();
 }
 
-// Nothing, when what is mounted there was dead and is gone.
-std::optional<std::string> remove_dead(const std::string& path, const std::string& type,
-                                       std::chrono::milliseconds patience) {
+// Succeeds when what is mounted there was dead and is gone.
+totem::Result<void> remove_dead(const std::string& path, const std::string& type,
+                                std::chrono::milliseconds patience) {
     const std::string what = path + ": there is a filesystem of type " + type + " mounted on it";
     if (type != "fuse") {
-        return what;
+        return std::unexpected{what};
     }
     const auto error = probe(path, patience);
     if (!error) {
-        return what + " that does not answer";
+        return std::unexpected{what + " that does not answer"};
     }
     if (*error != ENOTCONN && *error != ECONNABORTED) {
-        return what;
+        return std::unexpected{what};
     }
     // Nobody is behind it any more; whoever still uses it keeps only errors.
     if (::umount2(path.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW) != 0) {
         const int refusal = errno;
-        return path + ": cannot unmount the stale mount of a dead daemon: " + text_of(refusal) +
-               (refusal == EPERM ? ". Unmount it with fusermount3 -uz" : "");
+        return std::unexpected{
+            path + ": cannot unmount the stale mount of a dead daemon: " + text_of(refusal) +
+            (refusal == EPERM ? ". Unmount it with fusermount3 -uz" : "")};
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace
@@ -94,39 +95,39 @@ std::optional<std::string> mounted_type(const std::string& path) {
     return type;
 }
 
-std::optional<std::string> prepare_mount_point(const std::string& path,
-                                               const MountPointRules& rules) {
+totem::Result<void> prepare_mount_point(const std::string& path, const MountPointRules& rules) {
     namespace fs = std::filesystem;
     if (path.empty() || path.front() != '/') {
-        return path + ": the mount point must be an absolute path";
+        return std::unexpected{path + ": the mount point must be an absolute path"};
     }
     for (auto type = mounted_type(path); type; type = mounted_type(path)) {
-        if (auto problem = remove_dead(path, *type, rules.patience)) {
-            return problem;
+        if (auto removed = remove_dead(path, *type, rules.patience); !removed) {
+            return removed;
         }
     }
     std::error_code error;
     fs::create_directories(path, error);
     if (error) {
-        return path + ": cannot make the mount point: " + error.message();
+        return std::unexpected{path + ": cannot make the mount point: " + error.message()};
     }
     if (fs::is_symlink(fs::symlink_status(path, error))) {
-        return path + ": the mount point is a symbolic link";
+        return std::unexpected{path + ": the mount point is a symbolic link"};
     }
     if (rules.guard) {
         rules.guard();
-        return std::nullopt;
+        return {};
     }
     const bool empty = fs::is_empty(path, error);
     if (error) {
-        return path + ": cannot read the mount point: " + error.message();
+        return std::unexpected{path + ": cannot read the mount point: " + error.message()};
     }
     if (!empty) {
-        return path +
-               ": the mount point is not empty: move away what was written there while "
-               "nothing was mounted";
+        return std::unexpected{
+            path +
+            ": the mount point is not empty: move away what was written there while "
+            "nothing was mounted"};
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace cfs

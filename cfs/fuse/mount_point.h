@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "totem/core/result.h"
+
 namespace cfs {
 
 struct MountPointRules {
@@ -18,9 +20,9 @@ struct MountPointRules {
 };
 
 // Makes `path` an absolute, real directory to mount on: makes it if it is missing, and takes away
-// what a daemon of ours that is dead left mounted. Says what is wrong in one line, or nothing.
-[[nodiscard]] std::optional<std::string> prepare_mount_point(const std::string& path,
-                                                             const MountPointRules& rules);
+// what a daemon of ours that is dead left mounted. Says what is wrong in one line.
+[[nodiscard]] totem::Result<void> prepare_mount_point(const std::string& path,
+                                                      const MountPointRules& rules);
 
 // The type of the topmost filesystem mounted exactly at `path`, in /proc/self/mountinfo's words.
 [[nodiscard]] std::optional<std::string> mounted_type(const std::string& path);

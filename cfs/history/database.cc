@@ -167,46 +167,46 @@ Database::Result<std::unique_ptr<Database>> Database::open(const std::string& pa
     if (code != SQLITE_OK) {
         return std::unexpected{database->error("cannot be opened")};
     }
-    if (auto failed = database->prepare()) {
-        return std::unexpected{std::move(*failed)};
+    if (const auto prepared = database->prepare(); !prepared) {
+        return std::unexpected{prepared.error()};
     }
     return database;
 }
 
-std::optional<StoreError> Database::prepare() {
+Database::Result<void> Database::prepare() {
     // A checkpoint would make stopping wait for the disk.
     sqlite3_db_config(handle_->get(), SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
     if (!sqlite::execute(*handle_,
                          "PRAGMA locking_mode = EXCLUSIVE; PRAGMA trusted_schema = OFF")) {
-        return error("cannot be opened");
+        return std::unexpected{error("cannot be opened")};
     }
     const auto tables = number_from(*handle_, "SELECT count(*) FROM sqlite_schema");
     if (!tables) {
-        return error("cannot be read");
+        return std::unexpected{error("cannot be read")};
     }
     if (*tables != 0 && number_from(*handle_, "PRAGMA application_id") != kHistoryApplicationId) {
-        return StoreError{StoreErrorKind::kNotOurs, path_ + ": not made by cfsd, left as it is"};
+        return std::unexpected{
+            StoreError{StoreErrorKind::kNotOurs, path_ + ": not made by cfsd, left as it is"}};
     }
     if (number_from(*handle_, "PRAGMA user_version") > kHistoryFormat) {
-        return StoreError{StoreErrorKind::kNewer,
-                          path_ + ": made by a later version, left as it is"};
+        return std::unexpected{
+            StoreError{StoreErrorKind::kNewer, path_ + ": made by a later version, left as it is"}};
     }
     if (!sqlite::execute(*handle_, kSettings) ||
         (*tables == 0 && !sqlite::execute(*handle_, kTables)) ||
         !sqlite::execute(*handle_, kAdditions)) {
-        return error("cannot be opened");
+        return std::unexpected{error("cannot be opened")};
     }
     const auto last = number_from(*handle_, "SELECT coalesce(max(id), 0) FROM version");
     last_id_ = last.value_or(0);
-    return last ? std::nullopt : std::optional(error("cannot be read"));
+    return last ? Result<void>{} : std::unexpected{error("cannot be read")};
 }
 
 // ---- writing ------------------------------------------------------------------------------------
 
 // Many changes take several transactions, so that neither file grows far before a pruning.
-std::optional<StoreError> Database::store(const std::vector<FileChange>& changes,
-                                          const std::vector<Attributed>& authors,
-                                          std::uint64_t now) {
+Database::Result<void> Database::store(const std::vector<FileChange>& changes,
+                                       const std::vector<Attributed>& authors, std::uint64_t now) {
     auto next = changes.begin();
     bool done = true;
     do {
@@ -218,7 +218,7 @@ std::optional<StoreError> Database::store(const std::vector<FileChange>& changes
         done = done && (next != changes.end() || std::ranges::all_of(authors, put_author));
         done = done && prune_if_due(now) && sqlite::execute(*handle_, "COMMIT");
     } while (done && next != changes.end());
-    return done ? std::nullopt : std::optional(error("cannot be written"));
+    return done ? Result<void>{} : std::unexpected{error("cannot be written")};
 }
 
 bool Database::put(const FileChange& change, std::uint64_t now) {

@@ -55,9 +55,8 @@ class Database {
 
     [[nodiscard]] std::uint64_t last_id_at_open() const noexcept { return last_id_; }
     // Also deletes what has expired. After an error, open it again.
-    [[nodiscard]] std::optional<StoreError> store(const std::vector<FileChange>& changes,
-                                                  const std::vector<Attributed>& authors,
-                                                  std::uint64_t now);
+    [[nodiscard]] Result<void> store(const std::vector<FileChange>& changes,
+                                     const std::vector<Attributed>& authors, std::uint64_t now);
 
     // As search_ids().
     [[nodiscard]] Result<std::vector<std::uint64_t>> search(const Search& search);
@@ -78,7 +77,7 @@ class Database {
   private:
     Database(std::string path, const Retention& retention);
 
-    [[nodiscard]] std::optional<StoreError> prepare();
+    [[nodiscard]] Result<void> prepare();
     [[nodiscard]] bool put(const FileChange& change, std::uint64_t now);
     [[nodiscard]] bool insert(const Version& version, std::uint64_t now);
     [[nodiscard]] bool put(const Attributed& attributed);

@@ -65,17 +65,17 @@ totem::Result<BacklogFile::Opened, StoreError> BacklogFile::open(Store& store,
     return opened;
 }
 
-std::optional<StoreError> BacklogFile::flush(const Replay& replay, Store& store) {
+totem::Result<void, StoreError> BacklogFile::flush(const Replay& replay, Store& store) {
     Backlog backlog({}, replay, false);
     while (!backlog.empty()) {
         const auto done = store.commit(*std::get<Backlog::Commit>(backlog.next({}).value()).batch);
         if (!done) {
-            return done.error();
+            return std::unexpected{done.error()};
         }
         backlog.committed({}, done);
     }
     remove();
-    return std::nullopt;
+    return {};
 }
 
 bool BacklogFile::write(const Backlog::WriteFile& write) {

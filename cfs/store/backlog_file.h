@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cfs/core/backlog/backlog.h"
+#include "totem/core/result.h"
 #include "totem/net/file_descriptor.h"
 
 namespace cfs {
@@ -21,7 +22,7 @@ class BacklogFile {
     // Reads what the last run has left. A file that cannot be decoded moves to `backups`.
     [[nodiscard]] totem::Result<Opened, StoreError> open(Store& store, const std::string& backups);
     // Stores all of `replay` and removes the file. It waits for as long as the disk takes.
-    [[nodiscard]] std::optional<StoreError> flush(const Replay& replay, Store& store);
+    [[nodiscard]] totem::Result<void, StoreError> flush(const Replay& replay, Store& store);
 
     // False, with errno set, if that fails. What the file held before is then still there.
     [[nodiscard]] bool write(const Backlog::WriteFile& write);

@@ -71,7 +71,7 @@ RepairingStore::~RepairingStore() {
 
 // ---- the start ----------------------------------------------------------------------------------
 
-std::optional<StoreError> RepairingStore::open_checked(
+Result<void, StoreError> RepairingStore::open_checked(
     const std::optional<MarkFile::Content>& marked, bool in_cluster, State& state,
     Promise& promise) {
     const auto damaged = [this](const std::string& why) {
@@ -80,7 +80,7 @@ std::optional<StoreError> RepairingStore::open_checked(
     // Outside a cluster, deleting the database resets the node.
     const bool missing = !sqlite::exists(options_.path);
     if (missing && in_cluster && marked && marked->mark.promise != 0) {
-        return damaged("it is missing");
+        return std::unexpected{damaged("it is missing")};
     }
     SqliteOptions unsynced = options_;
     unsynced.sync_later = true;
@@ -89,61 +89,62 @@ std::optional<StoreError> RepairingStore::open_checked(
         // The mark proves that this version had its database here.
         const bool header = opened.error().kind == StoreErrorKind::kNotOurs ||
                             opened.error().kind == StoreErrorKind::kNewer;
-        return header && marked && in_cluster ? damaged("its header is invalid") : opened.error();
+        return std::unexpected{header && marked && in_cluster ? damaged("its header is invalid")
+                                                              : opened.error()};
     }
     store_ = std::move(*opened);
     if (!in_cluster && lacks_files(state, promise)) {
-        return damaged("the files have not been fetched from the other nodes yet");
+        return std::unexpected{damaged("the files have not been fetched from the other nodes yet")};
     }
     const StoreMark found = mark_of(promise, state.position());
     if (missing || !marked || found >= marked->mark) {
-        return std::nullopt;
+        return {};
     }
     const std::string older =
         "it ends with " + mark_text(found) + ", but had reached " + mark_text(marked->mark);
     if (!in_cluster && marked->closed) {
         report_({StoreEvent::Kind::kWarning, options_.path + " was replaced by a copy: " + older});
-        return std::nullopt;
+        return {};
     }
     // A member's copy from before its first promise has no record that could note the loss.
     if (state.position().index == 0 || (in_cluster && promise.epoch == 0)) {
-        return damaged(older);
+        return std::unexpected{damaged(older)};
     }
     promise =
         promise_after_accepting(promise, marked->mark.promise,
                                 in_cluster ? std::optional(marked->mark.position) : std::nullopt);
     damage_ = options_.path + " is older than it was: " + older;
     older_ = true;
-    return std::nullopt;
+    return {};
 }
 
-std::optional<StoreError> RepairingStore::open(bool in_cluster, State& state, Promise& promise) {
+Result<void, StoreError> RepairingStore::open(bool in_cluster, State& state, Promise& promise) {
     const auto marked = mark_file_.read();
     if (!marked && sqlite::exists(mark_file_.path())) {
         report_({StoreEvent::Kind::kWarning, mark_file_.path() + " is invalid, and is ignored"});
     }
-    auto failed = open_checked(marked, in_cluster, state, promise);
-    if (failed && failed->kind == StoreErrorKind::kDamaged && in_cluster) {
-        damage_ = std::exchange(failed, std::nullopt)->text;
+    auto opened = open_checked(marked, in_cluster, state, promise);
+    if (!opened && opened.error().kind == StoreErrorKind::kDamaged && in_cluster) {
+        damage_ = std::exchange(opened, {}).error().text;
         state = State{};
         promise = promise_after_damage(marked ? std::optional(marked->mark) : std::nullopt);
     }
     stored_ = StoredState(content_of(state, promise));
     mark_ = mark_of(promise, state.position());
-    if (const auto unrepaired = repair_if_damaged();
-        unrepaired && unrepaired->kind != StoreErrorKind::kNoSpace) {
-        failed = unrepaired;
+    if (const auto repaired = repair_if_damaged();
+        !repaired && repaired.error().kind != StoreErrorKind::kNoSpace) {
+        opened = repaired;
     }
-    if (failed && store_) {
+    if (!opened && store_) {
         store_->abandon();
         store_.reset();
     }
     take_stamps();
     // A mark that lags is safe, so a usual start leaves the syncs to the thread.
-    if (!failed && (!marked || mark_ < marked->mark)) {
+    if (opened && (!marked || mark_ < marked->mark)) {
         sync_opened();
     }
-    return failed;
+    return opened;
 }
 
 // Makes durable what the start has read, and then marks it. The next commit reports a failure.
@@ -151,8 +152,8 @@ void RepairingStore::sync_opened() {
     if (!damage_.empty() || !store_->writable() || std::exchange(opened_synced_, true)) {
         return;
     }
-    if (const auto failed = store_->make_durable()) {
-        report_({StoreEvent::Kind::kWarning, failed->text});
+    if (const auto synced = store_->make_durable(); !synced) {
+        report_({StoreEvent::Kind::kWarning, synced.error().text});
     } else {
         note_mark(mark_file_.write({mark_}) && sqlite::sync_file(mark_file_.path()));
     }
@@ -214,8 +215,8 @@ Result<Store::Committed, StoreError> RepairingStore::change(const Change& write)
     constexpr int kAttempts = 3;
     suspect_ = compare_stamps() || suspect_;
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
-        if (const auto failed = repair_if_damaged()) {
-            return std::unexpected{*failed};
+        if (const auto repaired = repair_if_damaged(); !repaired) {
+            return std::unexpected{repaired.error()};
         }
         if (store_->disk_full()) {
             stamps_.back() = {};  // it is opened anew, with a new log
@@ -316,15 +317,15 @@ void RepairingStore::check(bool scrub, const std::stop_token& stop) {
 // After a checkpoint, the file alone has everything, and stays as it is until the next one.
 void RepairingStore::scrub(std::unique_lock<std::mutex>& lock, const std::stop_token& stop) {
     const bool was_suspect = std::exchange(suspect_, false);
-    auto failed = store_->checkpoint();
+    auto checked = store_->checkpoint();
     compare_stamps();
-    if (!failed && damage_.empty()) {
+    if (checked && damage_.empty()) {
         ::posix_fadvise(descriptor(), 0, 0, POSIX_FADV_DONTNEED);  // read the disk
         const Loaded expected = stored_.load();
         const std::uint64_t repairs = repairs_;
         store_->hold_checkpoints(true);
         lock.unlock();
-        failed = verify_database(options_.path, expected, stop);
+        checked = verify_database(options_.path, expected, stop);
         lock.lock();
         if (repairs != repairs_ || !store_) {
             return;
@@ -333,16 +334,17 @@ void RepairingStore::scrub(std::unique_lock<std::mutex>& lock, const std::stop_t
     }
     if (stop.stop_requested()) {
         suspect_ = suspect_ || was_suspect;
-    } else if (failed && failed->kind == StoreErrorKind::kDamaged) {
-        damage_ = failed->text;
-    } else if (failed) {
-        report_({StoreEvent::Kind::kWarning, "the database was not checked: " + failed->text});
+    } else if (!checked && checked.error().kind == StoreErrorKind::kDamaged) {
+        damage_ = checked.error().text;
+    } else if (!checked) {
+        report_(
+            {StoreEvent::Kind::kWarning, "the database was not checked: " + checked.error().text});
     }
 }
 
-std::optional<StoreError> RepairingStore::repair_if_damaged() {
+Result<void, StoreError> RepairingStore::repair_if_damaged() {
     if (damage_.empty()) {
-        return std::nullopt;
+        return {};
     }
     const auto replaced = replace_database(options_, stored_.load(), store_);
     if (!replaced) {
@@ -350,7 +352,7 @@ std::optional<StoreError> RepairingStore::repair_if_damaged() {
             report_({StoreEvent::Kind::kNotRepaired,
                      damage_ + ". It cannot be repaired: " + replaced.error().text});
         }
-        return replaced.error();
+        return std::unexpected{replaced.error()};
     }
     ++repairs_;
     retry_at_.reset();
@@ -361,13 +363,13 @@ std::optional<StoreError> RepairingStore::repair_if_damaged() {
     note_mark(mark_file_.write({mark_}) && sqlite::sync_file(mark_file_.path()));
     if (std::exchange(older_, false)) {
         report_({StoreEvent::Kind::kOlder, std::exchange(damage_, {})});
-        return std::nullopt;
+        return {};
     }
     const char* how = lost_position(stored_.promise()) && stored_.position_after({}).index == 0
                           ? ". A new database gets the files from the other nodes. "
                           : ". The database was rewritten from memory. ";
     report_({StoreEvent::Kind::kRepaired, std::exchange(damage_, {}) + how + *replaced});
-    return std::nullopt;
+    return {};
 }
 
 // A mark that lags is safe, so writes go on.

@@ -22,6 +22,7 @@
 #include "cfs/core/tree/stored_state.h"
 #include "cfs/store/mark_file.h"
 #include "cfs/store/sqlite_store.h"
+#include "totem/core/result.h"
 #include "totem/net/file_descriptor.h"
 
 namespace cfs {
@@ -45,7 +46,8 @@ class RepairingStore final : public Store {
     RepairingStore& operator=(RepairingStore&&) = delete;
 
     // Comes first. Outside a cluster, a damaged database is refused and stays where it is.
-    [[nodiscard]] std::optional<StoreError> open(bool in_cluster, State& state, Promise& promise);
+    [[nodiscard]] totem::Result<void, StoreError> open(bool in_cluster, State& state,
+                                                       Promise& promise);
     // Right after open(): see SqliteStore.
     [[nodiscard]] bool disk_full() const { return !damage_.empty() || store_->disk_full(); }
     // Starts the thread that calls check() and syncs the mark.
@@ -68,7 +70,7 @@ class RepairingStore final : public Store {
     };
     using Change = std::function<totem::Result<Committed, StoreError>()>;
 
-    [[nodiscard]] std::optional<StoreError> open_checked(
+    [[nodiscard]] totem::Result<void, StoreError> open_checked(
         const std::optional<MarkFile::Content>& marked, bool in_cluster, State& state,
         Promise& promise);
     void run(const std::stop_token& stop);
@@ -80,7 +82,7 @@ class RepairingStore final : public Store {
     bool compare_stamps();
     void take_stamps();
     void scrub(std::unique_lock<std::mutex>& lock, const std::stop_token& stop);
-    [[nodiscard]] std::optional<StoreError> repair_if_damaged();
+    [[nodiscard]] totem::Result<void, StoreError> repair_if_damaged();
     void note_mark(bool written);
 
     const SqliteOptions options_;

@@ -55,8 +55,8 @@ Sentence write_database(const SqliteOptions& options, const Store::Loaded& conte
         return std::unexpected{stored.error()};
     }
     Sentence remark = old != nullptr ? copy_saved_changes(*old, **store) : Sentence(std::string());
-    if (const auto failed = (*store)->checkpoint()) {
-        return std::unexpected{*failed};
+    if (const auto done = (*store)->checkpoint(); !done) {
+        return std::unexpected{done.error()};
     }
     return remark;
 }
@@ -93,19 +93,19 @@ struct Remains {
     Promise promise;
 };
 
-std::optional<StoreError> open_remains(const SqliteOptions& options, Remains& remains) {
+totem::Result<void, StoreError> open_remains(const SqliteOptions& options, Remains& remains) {
     remains = {};
     if (!sqlite::exists(options.path)) {
-        return std::nullopt;
+        return {};
     }
     auto store = SqliteStore::open(options, remains.state, remains.promise);
     if (store) {
         remains.store = std::move(*store);
     } else if (store.error().kind == StoreErrorKind::kInUse ||
                store.error().kind == StoreErrorKind::kFailed) {
-        return store.error();
+        return std::unexpected{store.error()};
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace
@@ -148,7 +148,7 @@ Sentence accept_older_state(SqliteOptions options) {
     }
     const StoreMark mark = marked ? marked->mark : StoreMark{};
     Remains remains;
-    auto failed = open_remains(options, remains);
+    auto opened = open_remains(options, remains);
     const bool replaced = lacks_files(remains.state, remains.promise);
     if (remains.store && !file.shows_loss(remains.promise, remains.state.position())) {
         return options.path + " is whole and not older than before: nothing was changed";
@@ -158,11 +158,11 @@ Sentence accept_older_state(SqliteOptions options) {
     if (replaced) {
         source.path = newest_backup(options.backup_directory, damaged_name(options));
     }
-    if (!failed && (replaced || !remains.store)) {
-        failed = open_remains(source, remains);
+    if (opened && (replaced || !remains.store)) {
+        opened = open_remains(source, remains);
     }
-    if (failed) {
-        return std::unexpected{*failed};
+    if (!opened) {
+        return std::unexpected{opened.error()};
     }
     const Store::Loaded content =
         content_of(remains.state, promise_after_accepting(remains.promise, mark.promise));

@@ -6,7 +6,6 @@
 #include <cstdio>
 #include <cstring>
 #include <fcntl.h>
-#include <optional>
 #include <unistd.h>
 
 #include "cfs/store/log_check.h"
@@ -48,41 +47,43 @@ std::uint32_t word_at(const Header& header, std::size_t at) {
     return word;
 }
 
-std::optional<StoreError> check_header(const Header& header, const std::string& path) {
+totem::Result<void, StoreError> check_header(const Header& header, const std::string& path) {
     const bool sqlite = std::memcmp(header.data(), kMagic.data(), kMagic.size()) == 0;
     if (!sqlite || word_at(header, kApplicationIdAt) != kApplicationId) {
-        return StoreError{StoreErrorKind::kNotOurs,
-                          path + ": not made by this program, left as it is"};
+        return std::unexpected{StoreError{StoreErrorKind::kNotOurs,
+                                          path + ": not made by this program, left as it is"}};
     }
     const std::uint32_t format = word_at(header, kUserVersionAt);
     if (format > kJournalFormat) {
-        return StoreError{
+        return std::unexpected{StoreError{
             StoreErrorKind::kNewer,
-            totem::text("{}: made by a later version (format {}), left as it is", path, format)};
+            totem::text("{}: made by a later version (format {}), left as it is", path, format)}};
     }
     if (header[kWriteVersionAt] > 2) {  // sqlite would open it for reading only
-        return StoreError{StoreErrorKind::kDamaged, path + ": damaged: its header is invalid"};
+        return std::unexpected{
+            StoreError{StoreErrorKind::kDamaged, path + ": damaged: its header is invalid"}};
     }
-    return std::nullopt;
+    return {};
 }
 
 // Read without sqlite, which might write to what is not ours (recovery, rollback).
-std::optional<StoreError> check_ours(const std::string& path) {
+totem::Result<void, StoreError> check_ours(const std::string& path) {
     const totem::net::FileDescriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     if (!file.valid()) {
-        return system_error(path, "cannot be read");
+        return std::unexpected{system_error(path, "cannot be read")};
     }
     // What another process is writing would look damaged.
     struct flock lock {};
     lock.l_type = F_WRLCK;
     if (::fcntl(file.get(), F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK) {
-        return StoreError{StoreErrorKind::kInUse, path + ": cannot be opened: database is locked"};
+        return std::unexpected{
+            StoreError{StoreErrorKind::kInUse, path + ": cannot be opened: database is locked"}};
     }
     Header header{};
     const ssize_t got = ::pread(file.get(), header.data(), header.size(), 0);
     if (got < 0) {
         const auto kind = errno == EIO ? StoreErrorKind::kDamaged : StoreErrorKind::kFailed;
-        return StoreError{kind, system_error(path, "cannot be read").text};
+        return std::unexpected{StoreError{kind, system_error(path, "cannot be read").text}};
     }
     return check_header(got == std::ssize(header) ? header : Header{}, path);
 }
@@ -126,32 +127,32 @@ constexpr const char* kOpened =
 static_assert(kCheckpointFrames == 4096 && kLogBytesKept == 8388608);
 
 // Beside its place, then renamed: a crash leaves no half-made database there.
-std::optional<StoreError> create(const std::string& path) {
+totem::Result<void, StoreError> create(const std::string& path) {
     // sqlite would put a log that is left over into whatever database it finds beside it.
     if (::access((path + "-wal").c_str(), F_OK) == 0) {
-        return StoreError{
+        return std::unexpected{StoreError{
             StoreErrorKind::kDamaged,
-            path + ": damaged: the database is missing, but its log " + path + "-wal exists"};
+            path + ": damaged: the database is missing, but its log " + path + "-wal exists"}};
     }
     const std::string fresh = path + ".new";
     for (const char* suffix : {"", "-wal", "-shm", "-journal"}) {
         ::unlink((fresh + suffix).c_str());
     }
     if (!create_private_file(fresh)) {
-        return system_error(fresh, "cannot be created");
+        return std::unexpected{system_error(fresh, "cannot be created")};
     }
     Database database = open_handle(fresh, SQLITE_OPEN_READWRITE);
     if (!execute(database, kNewDatabase) || !create_tables(database)) {
-        return open_error(database, fresh, "cannot be created");
+        return std::unexpected{open_error(database, fresh, "cannot be created")};
     }
     database.reset();  // puts the log into the database
     if (!sync_file(fresh)) {
-        return system_error(fresh, "cannot be synced to disk");
+        return std::unexpected{system_error(fresh, "cannot be synced to disk")};
     }
     if (std::rename(fresh.c_str(), path.c_str()) != 0 || !totem::host::sync_directory_of(path)) {
-        return system_error(path, "cannot be put in place");
+        return std::unexpected{system_error(path, "cannot be put in place")};
     }
-    return std::nullopt;
+    return {};
 }
 
 // What was read back from the log may be in the system's memory only: its writer may have been
@@ -203,7 +204,7 @@ bool has_our_header(const Database& database) {
     Header header{};
     return file != nullptr && file->pMethods != nullptr &&
            file->pMethods->xRead(file, header.data(), kHeaderBytes, 0) == SQLITE_OK &&
-           !check_header(header, {});
+           check_header(header, {});
 }
 
 Database open_handle(const std::string& path, int flags) {
@@ -246,12 +247,12 @@ totem::Result<Database, StoreError> open_for_writing(const std::string& path, bo
         if (errno != ENOENT) {
             return std::unexpected{system_error(path, "cannot be accessed")};
         }
-        if (const auto failed = create(path)) {
-            return std::unexpected{*failed};
+        if (const auto created = create(path); !created) {
+            return std::unexpected{created.error()};
         }
     }
-    if (const auto refused = check_ours(path)) {
-        return std::unexpected{*refused};
+    if (const auto ours = check_ours(path); !ours) {
+        return std::unexpected{ours.error()};
     }
     if (const LogCheck log = check_log(path + "-wal"); log.damaged && !accept_cut_log) {
         return std::unexpected{StoreError{
@@ -266,17 +267,17 @@ totem::Result<Database, StoreError> open_for_writing(const std::string& path, bo
     return database;
 }
 
-std::optional<StoreError> make_durable(Database& database, const std::string& path) {
+totem::Result<void, StoreError> make_durable(Database& database, const std::string& path) {
     errno = 0;
     // A copy-on-write filesystem needs room even to write the same bytes again.
     if (const int code = write_log_again(database.get());
         code != SQLITE_OK || !totem::host::sync_directory_of(path)) {
         const bool full = code == SQLITE_FULL || means_full(errno);
-        return StoreError{
+        return std::unexpected{StoreError{
             full ? StoreErrorKind::kNoSpace : StoreErrorKind::kFailed,
-            path + "-wal: cannot be written and synced, so its content may not be on disk"};
+            path + "-wal: cannot be written and synced, so its content may not be on disk"}};
     }
-    return std::nullopt;
+    return {};
 }
 
 totem::Result<Database, StoreError> open_for_reading(const std::string& path) {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "cfs/store/sqlite.h"
+#include "totem/core/result.h"
 
 namespace cfs::sqlite {
 
@@ -17,7 +18,8 @@ inline constexpr std::int64_t kLogBytesKept = 8388608;
 [[nodiscard]] totem::Result<Database, StoreError> open_for_writing(const std::string& path,
                                                                    bool accept_cut_log);
 // What a killed process has written may be in memory only. This must succeed before the next write.
-[[nodiscard]] std::optional<StoreError> make_durable(Database& database, const std::string& path);
+[[nodiscard]] totem::Result<void, StoreError> make_durable(Database& database,
+                                                           const std::string& path);
 
 // Only after open_for_writing() gave kNoSpace. It needs no room, and what it reads may not be
 // durable. If the database could not be created, the result is an empty one in memory.

@@ -15,7 +15,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <stop_token>
 #include <string>
 #include <vector>
@@ -71,7 +70,7 @@ class SqliteStore final : public Store {
     [[nodiscard]] totem::Result<Committed, StoreError> drop_aside(std::uint64_t id) override;
 
     // With sync_later, what open() has read is durable only after this, or after a commit.
-    [[nodiscard]] std::optional<StoreError> make_durable();
+    [[nodiscard]] totem::Result<void, StoreError> make_durable();
 
     // A copy of the whole database, 0600, durable when this returns: its path. The oldest go, so
     // that ten are there (backups.h). Those of another `kind` are counted apart.
@@ -81,7 +80,7 @@ class SqliteStore final : public Store {
     [[nodiscard]] totem::Result<Committed, StoreError> restore_aside(std::uint64_t id,
                                                                      const Aside& aside);
     // Copies the log into the database file, and checks it.
-    [[nodiscard]] std::optional<StoreError> checkpoint();
+    [[nodiscard]] totem::Result<void, StoreError> checkpoint();
     // While set, commits leave the database file as it is.
     void hold_checkpoints(bool hold);
     // Nothing more is written, not even at closing.
@@ -90,9 +89,9 @@ class SqliteStore final : public Store {
   private:
     explicit SqliteStore(SqliteOptions options);
 
-    [[nodiscard]] std::optional<StoreError> open_database();
-    [[nodiscard]] std::optional<StoreError> upgrade_format();
-    [[nodiscard]] std::optional<StoreError> begin_journal();
+    [[nodiscard]] totem::Result<void, StoreError> open_database();
+    [[nodiscard]] totem::Result<void, StoreError> upgrade_format();
+    [[nodiscard]] totem::Result<void, StoreError> begin_journal();
     [[nodiscard]] totem::Result<Committed, StoreError> commit_to_tables(const Batch& batch);
     [[nodiscard]] StoreError error(std::string_view what) const;
     // Runs `write()` as one transaction.
@@ -118,8 +117,8 @@ class SqliteStore final : public Store {
 // What a store holds for this state.
 [[nodiscard]] Store::Loaded content_of(const State& state, const Promise& promise);
 // Reads the database file without its log and its lock. kDamaged: it differs from `expected`.
-[[nodiscard]] std::optional<StoreError> verify_database(const std::string& path,
-                                                        const Store::Loaded& expected,
-                                                        std::stop_token stop);
+[[nodiscard]] totem::Result<void, StoreError> verify_database(const std::string& path,
+                                                              const Store::Loaded& expected,
+                                                              std::stop_token stop);
 
 }  // namespace cfs

@@ -29,9 +29,9 @@ Cfsd::Result<cfs::State> fetch_tree(const Cfsd& cfsd) {
         return std::unexpected{cfs::control::Error{
             "cfsd sent an invalid snapshot: run the same version of pvecm and cfsd"}};
     }
-    if (const auto problem = cfs::overlong_path(state->tree())) {
-        return std::unexpected{
-            cfs::control::Error{cfsd.mount() + ": " + *problem + ". Move or remove it first"}};
+    if (const auto checked = cfs::check_paths(state->tree()); !checked) {
+        return std::unexpected{cfs::control::Error{cfsd.mount() + ": " + checked.error() +
+                                                   ". Move or remove it first"}};
     }
     return std::move(*state);
 }

@@ -36,9 +36,9 @@ Result<void> make_private_directory(const fs::path& path) {
 
 Result<void> write_database(const cfs::TreeView& tree, const fs::path& path) {
     cfs::DatabaseDraft draft(path);
-    auto failure = draft.write(tree, cfs::DatabaseDraft::Purpose::kBackup);
-    failure = failure ? failure : draft.publish(false);
-    return failure ? std::unexpected{failure->text} : Result<void>{};
+    auto written = draft.write(tree, cfs::DatabaseDraft::Purpose::kBackup);
+    written = written ? draft.publish(false) : written;
+    return written ? Result<void>{} : std::unexpected{written.error().text};
 }
 
 // The directory gets its name only when it is complete, so an interrupted run displaces no copy.

@@ -82,10 +82,10 @@ int run_backup(Context& context, const Values& values) {
     }
     const cfs::TreeView& tree = state->tree();
     cfs::DatabaseDraft draft(path);
-    auto failure = draft.write(tree, cfs::DatabaseDraft::Purpose::kBackup);
-    failure = failure ? failure : draft.publish(force);
-    if (failure) {
-        return fail(context, failure->text);
+    auto written = draft.write(tree, cfs::DatabaseDraft::Purpose::kBackup);
+    written = written ? draft.publish(force) : written;
+    if (!written) {
+        return fail(context, written.error().text);
     }
     if (!cfsd.takes_writes(status)) {
         context.err << "warning: this node is read-only (" << status.reason_text

@@ -62,8 +62,8 @@ int run_metrics(Context& context, const Values& values) {
     const std::string* path = values.find("output");
     if (path == nullptr) {
         context.out << text;
-    } else if (const auto error = totemctl::health::replace_metrics_file(*path, text)) {
-        context.err << *error << '\n';
+    } else if (const auto written = totemctl::health::replace_metrics_file(*path, text); !written) {
+        context.err << written.error() << '\n';
         return kFailed;
     }
     return kDone;

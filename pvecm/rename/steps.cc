@@ -72,10 +72,10 @@ Result<void> save_backup(Context& context) {
     }
     const std::string path = directory / "config.db";
     cfs::DatabaseDraft draft(path);
-    auto failure = draft.write(state->tree(), cfs::DatabaseDraft::Purpose::kBackup);
-    failure = failure ? failure : draft.publish(false);
-    if (failure) {
-        return std::unexpected{failure->text};
+    auto written = draft.write(state->tree(), cfs::DatabaseDraft::Purpose::kBackup);
+    written = written ? draft.publish(false) : written;
+    if (!written) {
+        return std::unexpected{written.error().text};
     }
     context.out << "Saved a backup of " << membership::mount_of(context).string() << " to " << path
                 << ".\n"

@@ -69,14 +69,14 @@ totem::Result<config::ClusterConfig> config_with_device(const std::string& text)
 }  // namespace
 
 // The cluster keeps its other notes, whose line numbers are those of the user's file.
-std::optional<std::string> set_up_device(Cluster& cluster, const std::string& text) {
+totem::Result<void> set_up_device(Cluster& cluster, const std::string& text) {
     const auto file = config_with_device(text.empty() ? plain_config(cluster) : text);
     if (!file) {
-        return file.error();
+        return std::unexpected{file.error()};
     }
     cluster.quorum = file->quorum;
-    if (auto error = read_device_net(*file, cluster.device)) {
-        return error;
+    if (auto read = read_device_net(*file, cluster.device); !read) {
+        return read;
     }
     std::ranges::copy(device_notes(*file), std::back_inserter(cluster.notes));
     if (!cluster.device.ffsplit) {
@@ -84,7 +84,7 @@ std::optional<std::string> set_up_device(Cluster& cluster, const std::string& te
             "With an odd number of nodes, pvecm qdevice setup needs -force. The device then has "
             "the algorithm lms, and one vote fewer than there are nodes.");
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace sim::ask

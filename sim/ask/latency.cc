@@ -461,8 +461,8 @@ ReplyOrError ask_latency(const Setup& setup, LatencyQuestion question, unsigned 
                         cell.round_trip() + '.';
         }
     };
-    if (auto error = run_all(sweep->runs, jobs, take)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto ran = run_all(sweep->runs, jobs, take); !ran) {
+        return std::unexpected{ran.error()};
     }
     report::Answer answer;
     answer.title = "What latency and loss cost";

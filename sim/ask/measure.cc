@@ -217,18 +217,18 @@ Failover failover_of(const Experiment& experiment, const Observation& seen) {
     return failover;
 }
 
-std::optional<std::string> run_all(const std::vector<Experiment>& experiments, unsigned jobs,
-                                   const Take& take) {
+totem::Result<void> run_all(const std::vector<Experiment>& experiments, unsigned jobs,
+                            const Take& take) {
     ProgressLine progress(experiments.size());
     return run_all(experiments, jobs, take, progress);
 }
 
-std::optional<std::string> run_all(const std::vector<Experiment>& experiments, unsigned jobs,
-                                   const Take& take, ProgressLine& progress) {
+totem::Result<void> run_all(const std::vector<Experiment>& experiments, unsigned jobs,
+                            const Take& take, ProgressLine& progress) {
     std::chrono::duration<double> mean_length{};
     for (const Experiment& experiment : experiments) {
-        if (auto error = experiment_error(experiment)) {
-            return error;
+        if (auto checked = check_experiment(experiment); !checked) {
+            return checked;
         }
         mean_length += std::chrono::duration<double>(experiment.length) / experiments.size();
     }
@@ -241,7 +241,7 @@ std::optional<std::string> run_all(const std::vector<Experiment>& experiments, u
             return true;
         };
     });
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace sim::ask

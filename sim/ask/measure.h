@@ -9,6 +9,7 @@
 
 #include "sim/experiment/observation.h"
 #include "sim/scenario/workers.h"
+#include "totem/core/result.h"
 
 namespace sim::ask {
 
@@ -77,11 +78,10 @@ struct Failover {
 // Runs them on `jobs` threads with a progress line, and calls `take` for each in order.
 // If one of them cannot be run, it runs none and returns the reason.
 using Take = std::function<void(std::size_t, const Observation&)>;
-[[nodiscard]] std::optional<std::string> run_all(const std::vector<Experiment>& experiments,
-                                                 unsigned jobs, const Take& take);
+[[nodiscard]] totem::Result<void> run_all(const std::vector<Experiment>& experiments, unsigned jobs,
+                                          const Take& take);
 // The same on the caller's progress line, which counts these experiments.
-[[nodiscard]] std::optional<std::string> run_all(const std::vector<Experiment>& experiments,
-                                                 unsigned jobs, const Take& take,
-                                                 ProgressLine& progress);
+[[nodiscard]] totem::Result<void> run_all(const std::vector<Experiment>& experiments, unsigned jobs,
+                                          const Take& take, ProgressLine& progress);
 
 }  // namespace sim::ask

@@ -324,8 +324,8 @@ ReplyOrError run_partition(const std::vector<Experiment>& experiments, unsigned 
         }
         watchdogs.emplace_back(experiments[index], seen, "the cut");
     };
-    if (auto error = run_all(experiments, jobs, take)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto ran = run_all(experiments, jobs, take); !ran) {
+        return std::unexpected{ran.error()};
     }
     answer.title = capitalised(describe(first.timeline.front(), first.cluster));
     answer.setup = setup_sentences(first);

@@ -221,8 +221,8 @@ ReplyOrError ask_all_failures(const Setup& setup, unsigned jobs) {
             add_picture(answer, experiments[index], seen, "The worst case: " + each.name);
         }
     };
-    if (auto error = run_all(experiments, jobs, take)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto ran = run_all(experiments, jobs, take); !ran) {
+        return std::unexpected{ran.error()};
     }
     answer.sections = case_sections(cluster, cases);
     judge_cases(cases, answer);

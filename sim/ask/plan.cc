@@ -341,7 +341,7 @@ Json plan_json(const Plan& plan) {
 }
 
 // Fills in the rest of both candidates, and draws the present one's failover.
-std::optional<std::string> try_candidates(Plan& plan, report::Answer& answer, unsigned jobs) {
+totem::Result<void> try_candidates(Plan& plan, report::Answer& answer, unsigned jobs) {
     std::vector<Experiment> experiments;
     std::vector<Failover*> results;
     for (Candidate* candidate : {&plan.present, &plan.recommended}) {
@@ -381,8 +381,8 @@ ReplyOrError ask_plan(const Setup& setup, const PlanQuestion& question, unsigned
     plan.recommended.experiment.cluster.totem.timers.fast_exclusion =
         setup.fast_exclusion.value_or(true);
     report::Answer answer;
-    if (auto error = try_candidates(plan, answer, jobs)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto tried = try_candidates(plan, answer, jobs); !tried) {
+        return std::unexpected{tried.error()};
     }
     answer.title = "Timeouts for " + counted(base->cluster.nodes.size(), "node");
     answer.setup = setup_sentences(*base);

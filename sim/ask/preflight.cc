@@ -213,21 +213,21 @@ void add_measured_rules(const MeasuredNetwork& measured, std::uint32_t network,
     }
 }
 
-std::optional<std::string> unreachable_pair(const Experiment& experiment) {
+totem::Result<void> check_reachable(const Experiment& experiment) {
     std::map<std::pair<std::uint32_t, std::uint32_t>, std::size_t> dead;  // on how many networks
     for (const LinkRule& rule : experiment.links) {
         if (!rule.from.empty() && rule.quality.loss_ppm == kAllLost &&
             ++dead[{rule.from[0], rule.to[0]}] == experiment.cluster.networks.size()) {
-            return "nothing arrives from " + experiment.cluster.nodes[rule.from[0]].name + " at " +
-                   experiment.cluster.nodes[rule.to[0]].name +
-                   ", and no timeout helps with that. Fix what pvecm preflight reports first";
+            return std::unexpected{
+                "nothing arrives from " + experiment.cluster.nodes[rule.from[0]].name + " at " +
+                experiment.cluster.nodes[rule.to[0]].name +
+                ", and no timeout helps with that. Fix what pvecm preflight reports first"};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
-std::optional<std::string> apply_measurement(const Measurement& measurement,
-                                             Experiment& experiment) {
+totem::Result<void> apply_measurement(const Measurement& measurement, Experiment& experiment) {
     Cluster& cluster = experiment.cluster;
     const auto nodes = match_machines(measurement, cluster);
     std::set<std::uint32_t> measured;
@@ -235,8 +235,9 @@ std::optional<std::string> apply_measurement(const Measurement& measurement,
         measured.insert(each.second);
     }
     if (measured.size() < 2 || measured.size() < nodes.size()) {
-        return "its machines are " + listed(measurement.machines) +
-               ", but the nodes of the configuration are " + names_of(cluster, cluster.everybody());
+        return std::unexpected{"its machines are " + listed(measurement.machines) +
+                               ", but the nodes of the configuration are " +
+                               names_of(cluster, cluster.everybody())};
     }
     if (const NodeList rest = all_but(cluster, {measured.begin(), measured.end()}); !rest.empty()) {
         cluster.notes.push_back("The preflight test did not include " + names_of(cluster, rest) +
@@ -250,27 +251,27 @@ std::optional<std::string> apply_measurement(const Measurement& measurement,
         used.push_back(totem::text("{} for network {}", source.subnet, cluster.networks[network]));
     }
     cluster.notes.push_back("The links are as measured on " + listed(used) + ".");
-    return unreachable_pair(experiment);
+    return check_reachable(experiment);
 }
 
 }  // namespace
 
-std::optional<std::string> use_preflight(const std::string& path, bool make_cluster,
-                                         Experiment& experiment) {
+totem::Result<void> use_preflight(const std::string& path, bool make_cluster,
+                                  Experiment& experiment) {
     const std::string place = (path == "-" ? "standard input" : path) + ": ";
     const auto text = read_all(path);
     if (!text) {
-        return place + text.error();
+        return std::unexpected{place + text.error()};
     }
     const auto measurement = parse_measurement(totem::config::normalize_text(*text));
     if (!measurement) {
-        return place + measurement.error();
+        return std::unexpected{place + measurement.error()};
     }
     if (make_cluster) {
         experiment.cluster = cluster_of(*measurement);
     }
-    const auto error = apply_measurement(*measurement, experiment);
-    return error ? std::optional(place + *error) : std::nullopt;
+    const auto applied = apply_measurement(*measurement, experiment);
+    return applied ? applied : std::unexpected{place + applied.error()};
 }
 
 }  // namespace sim::ask

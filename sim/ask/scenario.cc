@@ -350,8 +350,8 @@ ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
     if (question.files_follow_quorum) {
         first->cluster.files_follow_quorum = question.files_follow_quorum;
     }
-    if (const auto error = experiment_error(*first)) {
-        return std::unexpected{question.path + ": " + *error};
+    if (const auto checked = check_experiment(*first); !checked) {
+        return std::unexpected{question.path + ": " + checked.error()};
     }
     std::vector<Experiment> experiments(question.seeds, *first);
     for (std::size_t i = 0; i < experiments.size(); ++i) {
@@ -375,8 +375,8 @@ ReplyOrError ask_scenario(const ScenarioQuestion& question, unsigned jobs) {
             take(i,
                  run_experiment(experiments[i], {.progress = progress.follow_run(), .log = log}));
         }
-    } else if (auto error = run_all(experiments, jobs, take, progress)) {
-        return std::unexpected{std::move(*error)};
+    } else if (const auto ran = run_all(experiments, jobs, take, progress); !ran) {
+        return std::unexpected{ran.error()};
     }
     return runs.reply();
 }

@@ -73,18 +73,18 @@ std::string site_letter(std::size_t site) {
 }
 
 // In the order of the ids; earlier sites get the nodes that are left over.
-std::optional<std::string> spread_over_sites(Cluster& cluster, std::size_t sites) {
+totem::Result<void> spread_over_sites(Cluster& cluster, std::size_t sites) {
     if (sites < 2 || sites > cluster.nodes.size()) {
-        return totem::text("the number of sites must be from 2 to that of the nodes, {}",
-                           cluster.nodes.size());
+        return std::unexpected{totem::text(
+            "the number of sites must be from 2 to that of the nodes, {}", cluster.nodes.size())};
     }
     for (std::size_t node = 0; node < cluster.nodes.size(); ++node) {
         cluster.nodes[node].site = site_letter(node * sites / cluster.nodes.size());
     }
-    return std::nullopt;
+    return {};
 }
 
-std::optional<std::string> assign_sites(Cluster& cluster, const std::string& text) {
+totem::Result<void> assign_sites(Cluster& cluster, const std::string& text) {
     if (text.find_first_not_of("0123456789") == std::string::npos) {
         return spread_over_sites(cluster, totem::parse_number<std::size_t>(text).value_or(0));
     }
@@ -94,17 +94,18 @@ std::optional<std::string> assign_sites(Cluster& cluster, const std::string& tex
         const std::vector<std::string> halves = pieces(site, '=');
         const std::string name = halves.size() > 1 ? halves.front() : site_letter(names.size());
         if (halves.size() > 2 || name.empty() || name.contains(',')) {
-            return "write it like east=1,2,3/west=4,5";
+            return std::unexpected{"write it like east=1,2,3/west=4,5"};
         }
         if (std::ranges::contains(names, name) || find_nodes(cluster, name)) {
-            return "the name " + name + " is taken; give the site another, as in east=1,2,3";
+            return std::unexpected{"the name " + name +
+                                   " is taken; give the site another, as in east=1,2,3"};
         }
         names.push_back(name);
         groups.push_back(halves.back());
     }
     const auto lists = parse_groups(cluster, groups);
     if (!lists) {
-        return lists.error();
+        return std::unexpected{lists.error()};
     }
     for (std::size_t site = 0; site < names.size(); ++site) {
         for (const std::uint32_t node : (*lists)[site]) {
@@ -113,9 +114,9 @@ std::optional<std::string> assign_sites(Cluster& cluster, const std::string& tex
     }
     const auto without = std::ranges::find(cluster.nodes, std::string(), &ClusterNode::site);
     if (without != cluster.nodes.end()) {
-        return without->name + " is on no site";
+        return std::unexpected{without->name + " is on no site"};
     }
-    return names.size() < 2 ? std::optional<std::string>("name at least two sites") : std::nullopt;
+    return names.size() < 2 ? std::unexpected{"name at least two sites"} : totem::Result<void>{};
 }
 
 totem::Result<Experiment> cluster_and_measured_links(const Setup& setup,
@@ -139,13 +140,13 @@ totem::Result<Experiment> cluster_and_measured_links(const Setup& setup,
     if (setup.preflight.empty()) {
         return experiment;
     }
-    if (auto error = use_preflight(setup.preflight, setup.config.empty(), experiment)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto used = use_preflight(setup.preflight, setup.config.empty(), experiment); !used) {
+        return std::unexpected{used.error()};
     }
     return experiment;
 }
 
-// What is too long for corosync.conf stays too long, and experiment_error() refuses it.
+// What is too long for corosync.conf stays too long, and check_experiment() refuses it.
 void override_timer(std::uint32_t& timer, const std::optional<Duration>& given) {
     if (given) {
         timer = static_cast<std::uint32_t>(
@@ -198,12 +199,15 @@ totem::Result<Experiment> make_experiment(const Setup& setup) {
         return std::unexpected<std::string>{
             "the cluster has only one node, so it has no links and no failover"};
     }
-    if (const auto error =
-            setup.sites.empty() ? std::nullopt : assign_sites(cluster, setup.sites)) {
-        return std::unexpected{"--sites " + setup.sites + ": " + *error};
+    if (const auto assigned =
+            setup.sites.empty() ? totem::Result<void>{} : assign_sites(cluster, setup.sites);
+        !assigned) {
+        return std::unexpected{"--sites " + setup.sites + ": " + assigned.error()};
     }
-    if (const auto error = setup.device ? set_up_device(cluster, config_text) : std::nullopt) {
-        return std::unexpected{"--device: " + *error};
+    if (const auto done =
+            setup.device ? set_up_device(cluster, config_text) : totem::Result<void>{};
+        !done) {
+        return std::unexpected{"--device: " + done.error()};
     }
     override_timer(cluster.totem.timers.token, setup.token);
     override_timer(cluster.totem.timers.token_coefficient, setup.token_coefficient);
@@ -224,8 +228,8 @@ totem::Result<Experiment> make_experiment(const Setup& setup) {
     experiment->seed = setup.seed;
     experiment->watchdog = setup.watchdog;
     experiment->compare = setup.compare;
-    if (auto error = experiment_error(*experiment)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto checked = check_experiment(*experiment); !checked) {
+        return std::unexpected{checked.error()};
     }
     return experiment;
 }

@@ -40,11 +40,10 @@ std::string claim_of(const Experiment& story, const Observation& seen) {
 class StoryResults {
   public:
     void add(const Experiment& story, const Observation& seen);
-    // Plays each story that has a claim with other seeds. The result is an error.
-    [[nodiscard]] std::optional<std::string> repeat(const std::vector<Experiment>& stories,
-                                                    unsigned jobs);
-    // Writes each failed story there, shrunk. The result is an error.
-    [[nodiscard]] std::optional<std::string> save(const std::filesystem::path& directory);
+    // Plays each story that has a claim with other seeds.
+    [[nodiscard]] totem::Result<void> repeat(const std::vector<Experiment>& stories, unsigned jobs);
+    // Writes each failed story there, shrunk.
+    [[nodiscard]] totem::Result<void> save(const std::filesystem::path& directory);
     [[nodiscard]] Reply reply(std::uint64_t first_seed);
 
   private:
@@ -102,8 +101,7 @@ void StoryResults::add(const Experiment& story, const Observation& seen) {
     }
 }
 
-std::optional<std::string> StoryResults::repeat(const std::vector<Experiment>& stories,
-                                                unsigned jobs) {
+totem::Result<void> StoryResults::repeat(const std::vector<Experiment>& stories, unsigned jobs) {
     std::vector<Experiment> runs;
     for (const Claim& claim : claims_) {
         for (std::size_t step = 1; step <= kOtherSeeds; ++step) {
@@ -114,7 +112,7 @@ std::optional<std::string> StoryResults::repeat(const std::vector<Experiment>& s
         Claim& claim = claims_[index / kOtherSeeds];
         claim.recurs += claim_of(runs[index], seen) == claim.text ? 1U : 0U;
     };
-    return runs.empty() ? std::nullopt : run_all(runs, jobs, take);
+    return runs.empty() ? totem::Result<void>{} : run_all(runs, jobs, take);
 }
 
 void StoryResults::add_claims(report::Answer& answer) {
@@ -139,7 +137,7 @@ void StoryResults::add_claims(report::Answer& answer) {
                     claims_.size(), unsure));
 }
 
-std::optional<std::string> StoryResults::save(const std::filesystem::path& directory) {
+totem::Result<void> StoryResults::save(const std::filesystem::path& directory) {
     const auto fails = [](const Experiment& story) {
         return story_standing(story, run_experiment(story)) == Standing::kFailed;
     };
@@ -148,11 +146,11 @@ std::optional<std::string> StoryResults::save(const std::filesystem::path& direc
         const std::string text = story_text(shrink_story(story, fails));
         std::ofstream file(path);
         if (!(file << text << std::flush)) {
-            return path + ": " + std::generic_category().message(errno);
+            return std::unexpected{path + ": " + std::generic_category().message(errno)};
         }
         section_.paragraphs.push_back(story.title + " is shrunk to " + path + '.');
     }
-    return std::nullopt;
+    return {};
 }
 
 Reply StoryResults::reply(std::uint64_t first_seed) {
@@ -196,17 +194,15 @@ ReplyOrError ask_twins(const TwinsQuestion& question, unsigned jobs) {
         stories.back().cluster.files_follow_quorum = question.files_follow_quorum;
     }
     StoryResults results;
-    auto error = run_all(stories, jobs, [&](std::size_t index, const Observation& seen) {
+    auto done = run_all(stories, jobs, [&](std::size_t index, const Observation& seen) {
         results.add(stories[index], seen);
     });
-    if (!error) {
-        error = results.repeat(stories, jobs);
+    done = done ? results.repeat(stories, jobs) : done;
+    if (done && !question.out.empty()) {
+        done = results.save(question.out);
     }
-    if (!error && !question.out.empty()) {
-        error = results.save(question.out);
-    }
-    if (error) {
-        return std::unexpected{std::move(*error)};
+    if (!done) {
+        return std::unexpected{done.error()};
     }
     return results.reply(question.seed);
 }

@@ -154,12 +154,12 @@ Cluster default_cluster(std::uint32_t nodes) {
     return cluster;
 }
 
-std::optional<std::string> read_device_net(const config::ClusterConfig& file, DeviceNet& device) {
+totem::Result<void> read_device_net(const config::ClusterConfig& file, DeviceNet& device) {
     if (const config::Key* const key = file.find("quorum.device.net.algorithm")) {
         if (key->text != "ffsplit" && key->text != "lms" && key->text != "2nodelms" &&
             key->text != "test") {
-            return totem::text("{}:{}: algorithm must be ffsplit, lms or 2nodelms", file.file,
-                               key->line);
+            return std::unexpected{totem::text("{}:{}: algorithm must be ffsplit, lms or 2nodelms",
+                                               file.file, key->line)};
         }
         device.ffsplit = key->text == "ffsplit";
     }
@@ -171,12 +171,12 @@ std::optional<std::string> read_device_net(const config::ClusterConfig& file, De
     if (const config::Key* const key = file.find("quorum.device.net.tie_breaker")) {
         if (key->text != "lowest" && key->text != "highest" &&
             !totem::parse_number<std::uint32_t>(key->text)) {
-            return totem::text("{}:{}: tie_breaker must be lowest, highest or a node id", file.file,
-                               key->line);
+            return std::unexpected{totem::text(
+                "{}:{}: tie_breaker must be lowest, highest or a node id", file.file, key->line)};
         }
         device.tie_breaker = key->text;
     }
-    return std::nullopt;
+    return {};
 }
 
 totem::Result<Cluster> load_cluster(const std::string& path) {
@@ -212,8 +212,8 @@ totem::Result<Cluster> parse_cluster(const std::string& text, const std::string&
     if (const config::Key* const key = file.find("quorum.files_disk_wait")) {
         cluster.files_disk_wait = std::chrono::milliseconds{key->number};
     }
-    if (auto error = read_device_net(file, cluster.device)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto read = read_device_net(file, cluster.device); !read) {
+        return std::unexpected{read.error()};
     }
     std::ranges::copy(omissions(loaded), std::back_inserter(cluster.notes));
     const auto twice = std::ranges::adjacent_find(cluster.nodes, {}, &ClusterNode::id);

@@ -71,8 +71,8 @@ struct Cluster {
 [[nodiscard]] totem::Result<Cluster> parse_cluster(const std::string& text,
                                                    const std::string& path);
 // The error is for a value with which corosync-qdevice would not start.
-[[nodiscard]] std::optional<std::string> read_device_net(const totem::config::ClusterConfig& file,
-                                                         DeviceNet& device);
+[[nodiscard]] totem::Result<void> read_device_net(const totem::config::ClusterConfig& file,
+                                                  DeviceNet& device);
 // The nodes that `word` means: a site, a node's name, a node id, a range of ids ("3-5") or "all".
 [[nodiscard]] totem::Result<NodeList> find_nodes(const Cluster& cluster, const std::string& word);
 

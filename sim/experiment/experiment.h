@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "sim/experiment/cluster.h"
+#include "totem/core/result.h"
 #include "totem/core/types.h"
 
 namespace sim {
@@ -163,14 +164,14 @@ struct Experiment {
 // The same on a model of corosync and pmxcfs: Totem's timers, no link layer, libknet's links.
 [[nodiscard]] Experiment peer_of(Experiment experiment);
 
-// Why it cannot be run: a limit, or options that totemd refuses. Nothing if it can.
-[[nodiscard]] std::optional<std::string> experiment_error(const Experiment& experiment);
+// Fails if it exceeds a limit, or has options that totemd refuses.
+[[nodiscard]] totem::Result<void> check_experiment(const Experiment& experiment);
 
-// Likewise for one entry; experiment_error() includes these.
-[[nodiscard]] std::optional<std::string> incident_error(const Incident& incident,
-                                                        const Experiment& experiment);
-[[nodiscard]] std::optional<std::string> expectation_error(const Expectation& expectation,
-                                                           const Experiment& experiment);
+// Likewise for one entry; check_experiment() includes these.
+[[nodiscard]] totem::Result<void> check_incident(const Incident& incident,
+                                                 const Experiment& experiment);
+[[nodiscard]] totem::Result<void> check_expectation(const Expectation& expectation,
+                                                    const Experiment& experiment);
 
 // In words: "partition into site A and site B", "site A can write within 5 s".
 [[nodiscard]] std::string describe(const Incident& incident, const Cluster& cluster);

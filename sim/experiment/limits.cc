@@ -16,8 +16,6 @@ namespace sim {
 
 namespace {
 
-using Refusal = std::optional<std::string>;
-
 constexpr std::uint32_t kVotesOfNodeMax = 10'000;
 constexpr std::size_t kIncidentsMax = 1000;
 constexpr std::size_t kBeginningsMax = 10'000;
@@ -37,69 +35,72 @@ bool within_cluster(const NodeList& nodes, const Cluster& cluster) {
                                [&](std::uint32_t node) { return node < cluster.nodes.size(); });
 }
 
-Refusal cluster_error(const Cluster& cluster) {
+totem::Result<void> check_cluster(const Cluster& cluster) {
     if (cluster.nodes.empty() || cluster.nodes.size() > kExperimentNodesMax) {
-        return totem::text("the simulator runs 1 to {} nodes, not {}", kExperimentNodesMax,
-                           cluster.nodes.size());
+        return std::unexpected{totem::text("the simulator runs 1 to {} nodes, not {}",
+                                           kExperimentNodesMax, cluster.nodes.size())};
     }
     if (cluster.networks.empty() || cluster.networks.size() > kNetworksMax) {
-        return totem::text("a cluster has 1 to {} networks", kNetworksMax);
+        return std::unexpected{totem::text("a cluster has 1 to {} networks", kNetworksMax)};
     }
     if (std::ranges::max(cluster.nodes, {}, &ClusterNode::votes).votes > kVotesOfNodeMax ||
         cluster.quorum.device.votes.value_or(0) > kVotesOfNodeMax) {
-        return totem::text("the simulator gives a node or a device at most {} votes",
-                           kVotesOfNodeMax);
+        return std::unexpected{totem::text(
+            "the simulator gives a node or a device at most {} votes", kVotesOfNodeMax)};
     }
     if (!cluster.corosync.empty() && !cluster.fits_corosync()) {
-        return "with several networks or secauth, a corosync needs transport = \"knet\"";
+        return std::unexpected{
+            "with several networks or secauth, a corosync needs transport = \"knet\""};
     }
     const bool knet = cluster.totem.transport == totem::config::Transport::kKnet;
     const std::uint32_t most = knet ? totem::config::kKnetFrameMax : kNetmtuMost;
     if (cluster.totem.netmtu < kNetmtuLeast || cluster.totem.netmtu > most) {
-        return totem::text("netmtu must be {} to {}", kNetmtuLeast, most);
+        return std::unexpected{totem::text("netmtu must be {} to {}", kNetmtuLeast, most)};
     }
     if (std::chrono::milliseconds{std::max(cluster.timers().token, cluster.timers().consensus)} >
         kTimeoutMax) {
-        return "token and consensus may be at most " + duration_text(kTimeoutMax);
+        return std::unexpected{"token and consensus may be at most " + duration_text(kTimeoutMax)};
     }
     totem::config::Report report("");
     totem::config::check_timers(cluster.as_config(), report);
     totem::config::check_quorum(cluster.as_config(), true, report);
-    return report.ok() ? Refusal{} : "totemd would not start: " + report.problems().front().text;
+    return report.ok()
+               ? totem::Result<void>{}
+               : std::unexpected{"totemd would not start: " + report.problems().front().text};
 }
 
-Refusal quality_error(const LinkQuality& quality) {
+totem::Result<void> check_quality(const LinkQuality& quality) {
     constexpr std::chrono::seconds kDelayMax{10};
     if (std::max(quality.latency, quality.jitter) > kDelayMax) {
-        return "latency and jitter may be at most " + duration_text(kDelayMax);
+        return std::unexpected{"latency and jitter may be at most " + duration_text(kDelayMax)};
     }
     if (quality.bandwidth.value_or(kBandwidthLeast) < kBandwidthLeast) {
-        return "a bandwidth must be at least " + bandwidth_text(kBandwidthLeast);
+        return std::unexpected{"a bandwidth must be at least " + bandwidth_text(kBandwidthLeast)};
     }
-    return std::nullopt;
+    return {};
 }
 
-Refusal link_error(const LinkRule& rule, const Cluster& cluster) {
+totem::Result<void> check_link(const LinkRule& rule, const Cluster& cluster) {
     if (!within_cluster(rule.from, cluster) || !within_cluster(rule.to, cluster) ||
         rule.network.value_or(0) >= cluster.networks.size()) {
-        return "it names a node or a network that the cluster does not have";
+        return std::unexpected{"it names a node or a network that the cluster does not have"};
     }
-    return quality_error(rule.quality);
+    return check_quality(rule.quality);
 }
 
-Refusal hardware_error(const Hardware& hardware) {
+totem::Result<void> check_hardware(const Hardware& hardware) {
     if (hardware.processing < std::chrono::microseconds{1} ||
         hardware.processing > std::chrono::seconds{1}) {
-        return "processing must take 1 us to 1 s";
+        return std::unexpected{"processing must take 1 us to 1 s"};
     }
     if (hardware.disk > std::chrono::minutes{1}) {
-        return "a sync of the disk may take at most 60 s";
+        return std::unexpected{"a sync of the disk may take at most 60 s"};
     }
-    return quality_error({.bandwidth = hardware.interface});
+    return check_quality({.bandwidth = hardware.interface});
 }
 
 // Each replica sends two messages about a write.
-Refusal volume_error(const Experiment& experiment) {
+totem::Result<void> check_volume(const Experiment& experiment) {
     const Workload& load = experiment.workload;
     const double length = std::chrono::duration<double>(experiment.length).count();
     const auto nodes = static_cast<double>(experiment.cluster.nodes.size());
@@ -118,64 +119,68 @@ Refusal volume_error(const Experiment& experiment) {
     const double share = std::max(requests / kRequestsMax, messages * nodes / kFramesMax);
     if (share > 1) {
         const auto longest = std::chrono::duration_cast<Duration>(experiment.length / share);
-        return "with this workload a run may last at most " + duration_text(longest) +
-               "; shorten it, or send and write less";
+        return std::unexpected{"with this workload a run may last at most " +
+                               duration_text(longest) + "; shorten it, or send and write less"};
     }
-    return std::nullopt;
+    return {};
 }
 
-Refusal workload_error(const Experiment& experiment) {
+totem::Result<void> check_workload(const Experiment& experiment) {
     const Workload& load = experiment.workload;
     if (!within_cluster(load.senders, experiment.cluster)) {
-        return "a sender is not a node of the cluster";
+        return std::unexpected{"a sender is not a node of the cluster"};
     }
     if (load.message_bytes < kPayloadMin || load.message_bytes > totem::client::kMessageMax) {
-        return totem::text("a message has {} to {} bytes", kPayloadMin, totem::client::kMessageMax);
+        return std::unexpected{
+            totem::text("a message has {} to {} bytes", kPayloadMin, totem::client::kMessageMax)};
     }
     if (load.write_bytes < 1 || load.write_bytes > kWriteBytesMax) {
-        return totem::text("a write has 1 to {} bytes", kWriteBytesMax);
+        return std::unexpected{totem::text("a write has 1 to {} bytes", kWriteBytesMax)};
     }
     const std::uint32_t in_flight = std::max(load.messages_in_flight, load.writes_in_flight);
     if (in_flight > kInFlightMax || (in_flight != 0 && experiment.length > kFloodLengthMax)) {
-        return totem::text(
+        return std::unexpected{totem::text(
             "a flood may last {}, with at most {} messages or writes under way on a node",
-            duration_text(kFloodLengthMax), kInFlightMax);
+            duration_text(kFloodLengthMax), kInFlightMax)};
     }
     if (experiment.compare && !load.runs_ha()) {
-        return "--compare needs a workload with files and HA, and without a flood";
+        return std::unexpected{"--compare needs a workload with files and HA, and without a flood"};
     }
     if (experiment.cluster.pmxcfs && load.writes_in_flight != 0) {
-        return "the model of pmxcfs takes a rate of writes, not a flood";
+        return std::unexpected{"the model of pmxcfs takes a rate of writes, not a flood"};
     }
-    return volume_error(experiment);
+    return check_volume(experiment);
 }
 
-Refusal sides_error(const std::vector<NodeList>& sides, const Cluster& cluster) {
+totem::Result<void> check_sides(const std::vector<NodeList>& sides, const Cluster& cluster) {
     NodeMask seen = 0;
     for (const NodeList& side : sides) {
         if (side.empty() || !within_cluster(side, cluster)) {
-            return "each side needs nodes of the cluster";
+            return std::unexpected{"each side needs nodes of the cluster"};
         }
         if (const NodeMask twice = seen & mask_of_nodes(side); twice != 0) {
-            return cluster.nodes[nodes_of_mask(twice).front()].name + " is on two sides";
+            return std::unexpected{cluster.nodes[nodes_of_mask(twice).front()].name +
+                                   " is on two sides"};
         }
         seen |= mask_of_nodes(side);
     }
     if (sides.empty() || sides.front().size() == cluster.nodes.size()) {
-        return "a partition needs two sides";
+        return std::unexpected{"a partition needs two sides"};
     }
-    return std::nullopt;
+    return {};
 }
 
-Refusal kind_error(const Incident& incident, const Experiment& experiment) {
+totem::Result<void> check_kind(const Incident& incident, const Experiment& experiment) {
     using Kind = Incident::Kind;
     const Cluster& cluster = experiment.cluster;
     const Duration lasts =
         std::min(incident.lasts.value_or(experiment.length), experiment.length - incident.at);
-    const auto unless = [](bool fine, const std::string& text) { return fine ? Refusal{} : text; };
+    const auto unless = [](bool fine, const std::string& text) {
+        return fine ? totem::Result<void>{} : std::unexpected{text};
+    };
     switch (incident.kind) {
         case Kind::kPartition:
-            return sides_error(incident.sides, cluster);
+            return check_sides(incident.sides, cluster);
         case Kind::kFlap:
             return unless(
                 incident.period >= std::chrono::milliseconds{1} &&
@@ -203,107 +208,112 @@ Refusal kind_error(const Incident& incident, const Experiment& experiment) {
             return unless(!incident.nodes.empty() && incident.nodes.size() < cluster.nodes.size(),
                           "it must name some nodes, and not all");
         default:
-            return std::nullopt;
+            return {};
     }
 }
 
-Refusal repeat_error(const Incident& incident, Duration length) {
+totem::Result<void> check_repeat(const Incident& incident, Duration length) {
     if (!incident.every) {
-        return incident.until ? "until needs every; a single fault ends after for" : Refusal{};
+        return incident.until ? std::unexpected{"until needs every; a single fault ends after for"}
+                              : totem::Result<void>{};
     }
     if (incident.kind == Incident::Kind::kFlap) {
-        return "a flap repeats by itself; use every with a cut";
+        return std::unexpected{"a flap repeats by itself; use every with a cut"};
     }
     if (incident.lasts.value_or(*incident.every) >= *incident.every) {
-        return "with every, it needs a shorter time in for";
+        return std::unexpected{"with every, it needs a shorter time in for"};
     }
     const Duration end = std::min(incident.until.value_or(length), length);
     if (end <= incident.at) {
-        return "until must be after at";
+        return std::unexpected{"until must be after at"};
     }
     return (end - incident.at) / *incident.every > kFlapsMax
-               ? totem::text("it may repeat at most {} times", kFlapsMax)
-               : Refusal{};
+               ? std::unexpected{totem::text("it may repeat at most {} times", kFlapsMax)}
+               : totem::Result<void>{};
 }
 
-Refusal entries_error(const Experiment& experiment) {
+totem::Result<void> check_entries(const Experiment& experiment) {
     std::size_t beginnings = 0;
     for (const LinkRule& rule : experiment.links) {
-        if (const auto error = link_error(rule, experiment.cluster)) {
-            return "link: " + *error;
+        if (const auto checked = check_link(rule, experiment.cluster); !checked) {
+            return std::unexpected{"link: " + checked.error()};
         }
     }
     for (const Incident& incident : experiment.timeline) {
-        if (const auto error = incident_error(incident, experiment)) {
-            return "fault: " + *error;
+        if (const auto checked = check_incident(incident, experiment); !checked) {
+            return std::unexpected{"fault: " + checked.error()};
         }
         beginnings += occurrences(incident, experiment.length).size();
         if (beginnings > kBeginningsMax) {
-            return totem::text("all faults together may begin {} times", kBeginningsMax);
+            return std::unexpected{
+                totem::text("all faults together may begin {} times", kBeginningsMax)};
         }
     }
     for (const Expectation& expectation : experiment.expectations) {
-        if (const auto error = expectation_error(expectation, experiment)) {
-            return "expectation: " + *error;
+        if (const auto checked = check_expectation(expectation, experiment); !checked) {
+            return std::unexpected{"expectation: " + checked.error()};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace
 
-std::optional<std::string> incident_error(const Incident& incident, const Experiment& experiment) {
+totem::Result<void> check_incident(const Incident& incident, const Experiment& experiment) {
     if (incident.at < Duration{} || incident.at >= experiment.length) {
-        return "it must begin before the run ends, at " + duration_text(experiment.length);
+        return std::unexpected{"it must begin before the run ends, at " +
+                               duration_text(experiment.length)};
     }
     if (incident.lasts && *incident.lasts <= Duration{} && !is_command(incident.kind)) {
-        return "it must last longer than 0 s";
+        return std::unexpected{"it must last longer than 0 s"};
     }
     const LinkRule links{incident.nodes, incident.to, true, incident.network, incident.quality};
-    Refusal error = link_error(links, experiment.cluster);
-    error = error ? error : repeat_error(incident, experiment.length);
-    return error ? error : kind_error(incident, experiment);
+    auto checked = check_link(links, experiment.cluster);
+    checked = checked ? check_repeat(incident, experiment.length) : checked;
+    return checked ? check_kind(incident, experiment) : checked;
 }
 
-std::optional<std::string> expectation_error(const Expectation& expectation,
-                                             const Experiment& experiment) {
+totem::Result<void> check_expectation(const Expectation& expectation,
+                                      const Experiment& experiment) {
     using Kind = Expectation::Kind;
     const Workload& load = experiment.workload;
     const Duration until = expectation.until.value_or(experiment.length);
     const Duration due =
         expectation.from + (expectation.kind <= Kind::kOneRing ? expectation.limit : Duration{});
     if (!within_cluster(expectation.nodes, experiment.cluster)) {
-        return "it names a node that the cluster does not have";
+        return std::unexpected{"it names a node that the cluster does not have"};
     }
     if (std::max(due, until) > experiment.length) {
-        return "it reaches to " + duration_text(std::max(due, until)) + ", but the run ends at " +
-               duration_text(experiment.length);
+        return std::unexpected{"it reaches to " + duration_text(std::max(due, until)) +
+                               ", but the run ends at " + duration_text(experiment.length)};
     }
     if (expectation.from < Duration{} || until <= expectation.from || until < due) {
-        return "it ends at " + duration_text(until) + ", which must be after " + duration_text(due);
+        return std::unexpected{"it ends at " + duration_text(until) + ", which must be after " +
+                               duration_text(due)};
     }
     const bool sends = load.messages_per_second > 0 || load.messages_in_flight > 0;
     const bool writes = load.files && (load.writes_per_second > 0 || load.writes_in_flight > 0);
     if ((expectation.kind == Kind::kDeliveryP99 && !sends) ||
         (expectation.kind == Kind::kWriteP99 && !writes)) {
-        return "the workload has nothing that it could measure";
+        return std::unexpected{"the workload has nothing that it could measure"};
     }
-    return std::nullopt;
+    return {};
 }
 
-std::optional<std::string> experiment_error(const Experiment& experiment) {
+totem::Result<void> check_experiment(const Experiment& experiment) {
     if (experiment.length <= Duration{} || experiment.length > kExperimentLengthMax) {
-        return "a run must last more than 0 s and at most " + duration_text(kExperimentLengthMax) +
-               ", not " + duration_text(experiment.length);
+        return std::unexpected{"a run must last more than 0 s and at most " +
+                               duration_text(kExperimentLengthMax) + ", not " +
+                               duration_text(experiment.length)};
     }
     if (experiment.timeline.size() > kIncidentsMax) {
-        return totem::text("a timeline may have at most {} faults", kIncidentsMax);
+        return std::unexpected{totem::text("a timeline may have at most {} faults", kIncidentsMax)};
     }
-    Refusal error = cluster_error(experiment.cluster);
-    error = error ? error : hardware_error(experiment.hardware);
-    error = error ? error : workload_error(experiment);
-    error = error ? error : entries_error(experiment);
-    return error ? error : quorum_options_error(world_options(experiment));
+    auto checked = check_cluster(experiment.cluster);
+    checked = checked ? check_hardware(experiment.hardware) : checked;
+    checked = checked ? check_workload(experiment) : checked;
+    checked = checked ? check_entries(experiment) : checked;
+    return checked ? check_quorum_options(world_options(experiment)) : checked;
 }
 
 }  // namespace sim

@@ -129,7 +129,7 @@ struct RunHooks {
     std::function<void(const std::string&)> log{};  // faults, rings, quorum and files, line by line
 };
 
-// experiment_error() must have found nothing. Runs share no state, so any number may be under way
+// check_experiment() must have succeeded. Runs share no state, so any number may be under way
 // on different threads.
 [[nodiscard]] Observation run_experiment(const Experiment& experiment, const RunHooks& hooks = {});
 

@@ -80,8 +80,8 @@ void refuse_misplaced(const TomlTable& root) {
 
 // What has been read so far must be within the limits; `table` was read last.
 void check_limits(const TomlTable& table, const Experiment& experiment) {
-    if (const auto error = experiment_error(experiment)) {
-        table.fail(*error);
+    if (const auto checked = check_experiment(experiment); !checked) {
+        table.fail(checked.error());
     }
 }
 
@@ -98,8 +98,8 @@ void read_settings(const TomlTable& root, Experiment& experiment) {
     if (const auto workload = root.table("workload")) {
         experiment.workload = read_workload(*workload, experiment.cluster);
         check_limits(*workload, experiment);
-    } else if (const auto error = experiment_error(experiment)) {
-        root.fail(root.has("config") ? "config" : "nodes", *error);
+    } else if (const auto checked = check_experiment(experiment); !checked) {
+        root.fail(root.has("config") ? "config" : "nodes", checked.error());
     }
     if (const auto hardware = root.table("hardware")) {
         experiment.hardware = read_hardware(*hardware);

@@ -10,7 +10,7 @@ namespace sim {
 
 // False for a seed file, which `shrink` writes (scenario.h), and for a file that cannot be read.
 [[nodiscard]] bool is_scenario_file(const std::string& path);
-// The error names file, line and field. What it returns has passed experiment_error().
+// The error names file, line and field. What it returns has passed check_experiment().
 [[nodiscard]] totem::Result<Experiment> load_experiment(const std::string& path);
 
 }  // namespace sim

@@ -190,7 +190,7 @@ Experiment shrink_story(Experiment story, const std::function<bool(const Experim
     const auto keep_if_it_fails = [&](const auto& change) {
         Experiment smaller = story;
         change(smaller);
-        const bool kept = !experiment_error(smaller) && fails(smaller);
+        const bool kept = check_experiment(smaller) && fails(smaller);
         if (kept) {
             story = std::move(smaller);
         }

@@ -257,8 +257,8 @@ Incident read_incident(const TomlTable& table, const Experiment& experiment) {
                              duration_text(experiment.length));
     }
     read_kind_fields(table, experiment.cluster, incident);
-    if (const auto error = incident_error(incident, experiment)) {
-        table.fail("kind", *error);
+    if (const auto checked = check_incident(incident, experiment); !checked) {
+        table.fail("kind", checked.error());
         return {};
     }
     return incident;
@@ -288,8 +288,8 @@ Expectation read_expectation(const TomlTable& table, const Experiment& experimen
         .limit =
             table.quantity(latency ? "at_most" : "within", parse_duration).value_or(Duration{}),
         .until = read_moment(table, "until", experiment)};
-    if (const auto error = expectation_error(expectation, experiment)) {
-        table.fail("that", *error);
+    if (const auto checked = check_expectation(expectation, experiment); !checked) {
+        table.fail("that", checked.error());
     }
     return expectation;
 }

@@ -202,20 +202,22 @@ std::uint32_t default_networks(std::string_view profile) {
     return only_network_faults(profile) ? 2 : 1;
 }
 
-std::optional<std::string> networks_error(const Options& options, std::uint32_t count) {
+totem::Result<void> check_networks(const Options& options, std::uint32_t count) {
     if (count < 1 || count > kNetworksMax) {
-        return totem::text("networks must be 1 to {}", kNetworksMax);
+        return std::unexpected{totem::text("networks must be 1 to {}", kNetworksMax)};
     }
     if (count == 1 && only_network_faults(options.profile)) {
-        return "the profile " + options.profile + " needs 2 or more networks";
+        return std::unexpected{"the profile " + options.profile + " needs 2 or more networks"};
     }
     if (count > 1 && options.layer == Layer::kRing) {
-        return "the layer \"ring\" has no link layer; use the layer \"stack\" for several networks";
+        return std::unexpected{
+            "the layer \"ring\" has no link layer; use the layer \"stack\" for several networks"};
     }
     if ((only_partitions(options.profile) || migrates(options)) && options.layer == Layer::kRing) {
-        return "the profile " + options.profile + " needs the link layer; use the layer \"stack\"";
+        return std::unexpected{"the profile " + options.profile +
+                               " needs the link layer; use the layer \"stack\""};
     }
-    return std::nullopt;
+    return {};
 }
 
 void draw_networks(Options& options, std::uint32_t count, std::optional<Transport> transport) {

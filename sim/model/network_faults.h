@@ -8,14 +8,14 @@
 #include "sim/model/knet_options.h"
 #include "sim/model/options.h"
 #include "sim/model/schedule.h"
+#include "totem/core/result.h"
 
 namespace sim {
 
 // How many networks a profile has unless the user says.
 [[nodiscard]] std::uint32_t default_networks(std::string_view profile);
-// Why a run with these options cannot have `count` networks; nothing if it can.
-[[nodiscard]] std::optional<std::string> networks_error(const Options& options,
-                                                        std::uint32_t count);
+// Fails if a run with these options cannot have `count` networks.
+[[nodiscard]] totem::Result<void> check_networks(const Options& options, std::uint32_t count);
 // Gives the run `count` networks, a transport, and the nodes that run the link layer.
 // Without a `transport`, each is drawn equally often where all can run.
 void draw_networks(Options& options, std::uint32_t count,

@@ -90,7 +90,7 @@ void draw_options_without_device(Draws& draws, Theme theme, Options& options) {
         quorum.downscale_to = std::min(3U, first_config(options).total());
     }
     quorum.never_wait = !options.wait_for_all && draws.chance(200);
-    if (quorum_options_error(options)) {
+    if (!check_quorum_options(options)) {
         options.wait_for_all = true;
         quorum.never_wait = false;
     }

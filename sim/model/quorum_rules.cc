@@ -57,27 +57,29 @@ bool needs_fencing(const Options& options, const ClusterConfig& config) {
            (shrinks && !waits_for_all(options) && config.total() >= from_votes);
 }
 
-std::optional<std::string> quorum_options_error(const Options& options) {
+totem::Result<void> check_quorum_options(const Options& options) {
     const QuorumOptions& quorum = options.quorum;
     const ClusterConfig config = first_config(options);
     const bool last_man = quorum.last_man_standing.count() != 0;
     if (config.node_votes() == 0) {
-        return "at least one listed node must have a vote";
+        return std::unexpected{"at least one listed node must have a vote"};
     }
     if (quorum.device_votes != 0 &&
         (options.two_node || last_man || quorum.tie_breaker.on() || quorum.downscale_to != 0)) {
-        return "a device cannot be combined with two_node, last_man_standing, auto_tie_breaker "
-               "or allow_downscale";
+        return std::unexpected{
+            "a device cannot be combined with two_node, last_man_standing, auto_tie_breaker "
+            "or allow_downscale"};
     }
     if (last_man && quorum.tie_breaker.on() && !waits_for_all(options) &&
         expected_by_file(options, config) % 2 == 1) {
-        return "last_man_standing with auto_tie_breaker and an odd number of votes needs "
-               "wait_for_all";
+        return std::unexpected{
+            "last_man_standing with auto_tie_breaker and an odd number of votes needs "
+            "wait_for_all"};
     }
     if (quorum.downscale_to > config.total()) {
-        return "downscale_to must not exceed the votes of the listed nodes";
+        return std::unexpected{"downscale_to must not exceed the votes of the listed nodes"};
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace sim

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 
 #include "sim/model/options.h"
+#include "totem/core/result.h"
 
 namespace sim {
 
@@ -21,7 +21,7 @@ namespace sim {
 [[nodiscard]] std::uint32_t tie_break_node(const Options& options, const ClusterConfig& config);
 // Two sides may be quorate at once.
 [[nodiscard]] bool needs_fencing(const Options& options, const ClusterConfig& config);
-// Why totemd would not start with these options; nothing if it would.
-[[nodiscard]] std::optional<std::string> quorum_options_error(const Options& options);
+// Fails if totemd would not start with these options.
+[[nodiscard]] totem::Result<void> check_quorum_options(const Options& options);
 
 }  // namespace sim

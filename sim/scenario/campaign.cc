@@ -94,7 +94,7 @@ struct Totals {
     CommandCounts commands;
     FilesDone files;
     RunSummary summary;
-    std::optional<std::string> error;  // of play_seeds()
+    totem::Result<void> result;  // of play_seeds()
 };
 
 // Of this process and its workers that have ended.
@@ -315,8 +315,8 @@ int run_file(Request request) {
         add_counts(commands, played.commands);
         return violations == 0 || request.keep_going;
     };
-    if (const auto error = play_seeds(request, request.seeds, scenario_of, take)) {
-        print(*error);
+    if (const auto done = play_seeds(request, request.seeds, scenario_of, take); !done) {
+        print(done.error());
         return 1;
     }
     if (!request.on_seed) {
@@ -340,7 +340,7 @@ Totals run_drawn_seeds(const Request& request) {
         name_run_for_checks(replay_command(request, seed));
         return draw_scenario(request, seed);
     };
-    totals.error = play_seeds(request, request.seeds + spare, scenario_of, take);
+    totals.result = play_seeds(request, request.seeds + spare, scenario_of, take);
     return totals;
 }
 
@@ -351,27 +351,28 @@ void name_run_for_checks(std::string replay) {
     totem::set_check_handler(on_failed_check);
 }
 
-std::optional<std::string> request_error(const Request& request) {
+totem::Result<void> check_request(const Request& request) {
     if (request.scenario.empty() && request.seconds > seconds_max(request.nodes)) {
-        return totem::text("a run of {} nodes may last at most {} seconds", request.nodes,
-                           seconds_max(request.nodes));
+        return std::unexpected{totem::text("a run of {} nodes may last at most {} seconds",
+                                           request.nodes, seconds_max(request.nodes))};
     }
     if (!request.scenario.empty() && request.timers) {
-        return "--timers is for random faults; a seed file has the key timers";
+        return std::unexpected{"--timers is for random faults; a seed file has the key timers"};
     }
     if (!request.scenario.empty() && request.transport) {
-        return "--transport is for random faults; a file has the key transport";
+        return std::unexpected{"--transport is for random faults; a file has the key transport"};
     }
     const Options options =
         draw_options(1, 1, seconds{request.seconds}, request.profile, request.layer);
     if (request.transport == Transport::kKnet && !can_run_knet(options)) {
-        return "the transport knet needs the layer \"stack\", and a profile without our seal";
+        return std::unexpected{
+            "the transport knet needs the layer \"stack\", and a profile without our seal"};
     }
     if (migrates(options) && request.networks > 1U &&
         request.transport.value_or(Transport::kKnet) != Transport::kKnet) {
-        return "corosync runs on several networks only with the transport knet";
+        return std::unexpected{"corosync runs on several networks only with the transport knet"};
     }
-    return networks_error(options, request.networks.value_or(default_networks(request.profile)));
+    return check_networks(options, request.networks.value_or(default_networks(request.profile)));
 }
 
 Scenario draw_scenario(const Request& request, std::uint64_t seed) {
@@ -415,8 +416,8 @@ int run_campaign(const Request& request) {
     print_seed_range(request);
     const double begin = processor_seconds();
     const Totals totals = run_drawn_seeds(request);
-    if (totals.error) {
-        std::fprintf(stderr, "%s\n", totals.error->c_str());
+    if (!totals.result) {
+        std::fprintf(stderr, "%s\n", totals.result.error().c_str());
     }
     const auto missing = missing_rows(request, totals.coverage);
     const bool too_little = request.enforce && totals.counted < request.seeds;
@@ -435,8 +436,8 @@ int run_campaign(const Request& request) {
     }
     const bool holes = request.enforce && !missing.empty();
     const bool checked_enough = judge_shares(request, totals.tally, totals.commands);
-    return conclude(
-        request, totals.violations != 0 || totals.error || too_little || holes || !checked_enough);
+    return conclude(request, totals.violations != 0 || !totals.result || too_little || holes ||
+                                 !checked_enough);
 }
 
 }  // namespace sim

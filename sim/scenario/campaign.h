@@ -10,6 +10,7 @@
 #include "sim/scenario/scenario.h"
 #include "sim/scenario/shares.h"
 #include "sim/world/world.h"
+#include "totem/core/result.h"
 
 namespace sim {
 
@@ -49,8 +50,8 @@ struct Request {
     std::function<void(std::uint64_t, const Outcome&, const CommandCounts&)> on_seed;
 };
 
-// Why the request cannot be run; nothing if it can.
-[[nodiscard]] std::optional<std::string> request_error(const Request& request);
+// Fails if the request cannot be run.
+[[nodiscard]] totem::Result<void> check_request(const Request& request);
 // The scenario of one seed.
 [[nodiscard]] Scenario draw_scenario(const Request& request, std::uint64_t seed);
 // The command that runs exactly this again.

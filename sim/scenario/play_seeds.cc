@@ -35,9 +35,9 @@ SeedResult play(const Scenario& scenario, bool log, bool trace,
     return result;
 }
 
-std::optional<std::string> play_seeds(const Request& request, std::uint64_t count,
-                                      const ScenarioOfSeed& scenario_of, const TakeSeed& take) {
-    std::optional<std::string> error;
+totem::Result<void> play_seeds(const Request& request, std::uint64_t count,
+                               const ScenarioOfSeed& scenario_of, const TakeSeed& take) {
+    totem::Result<void> loaded;
     const bool logs = request.log || request.trace;
     // The lines of a log come at any time, and show the progress themselves.
     ProgressLine progress(request.seeds, !logs || !output_is_watched());
@@ -53,7 +53,7 @@ std::optional<std::string> play_seeds(const Request& request, std::uint64_t coun
     const auto take_run = [&](std::uint64_t run, const WorkResult& packed) {
         const auto scenario = scenario_of(request.first_seed + run);
         if (!scenario) {
-            error = scenario.error();
+            loaded = std::unexpected{scenario.error()};
             return false;
         }
         SeedResult result = packed ? unpack(*packed) : SeedResult{};
@@ -66,11 +66,11 @@ std::optional<std::string> play_seeds(const Request& request, std::uint64_t coun
     };
     if (count == 1) {
         take_run(0, play_run(0));
-        return error;
+        return loaded;
     }
-    const auto failure = run_in_processes(count, logs ? 1 : request.jobs, play_run, take_run,
-                                          [&](double more) { progress.advance(more); });
-    return error ? error : failure;
+    const auto ran = run_in_processes(count, logs ? 1 : request.jobs, play_run, take_run,
+                                      [&](double more) { progress.advance(more); });
+    return loaded ? ran : loaded;
 }
 
 }  // namespace sim

@@ -3,11 +3,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 
 #include "sim/scenario/campaign.h"
 #include "sim/scenario/seed_result.h"
+#include "totem/core/result.h"
 
 namespace sim {
 
@@ -23,8 +23,8 @@ using TakeSeed = std::function<bool(std::uint64_t, const Scenario&, const SeedRe
 // a violation without a checker. A lone seed runs in this process, where a debugger finds it.
 // A terminal shows the progress, and `take` may print. Returns the error of `scenario_of`, or of
 // the processes.
-[[nodiscard]] std::optional<std::string> play_seeds(const Request& request, std::uint64_t count,
-                                                    const ScenarioOfSeed& scenario_of,
-                                                    const TakeSeed& take);
+[[nodiscard]] totem::Result<void> play_seeds(const Request& request, std::uint64_t count,
+                                             const ScenarioOfSeed& scenario_of,
+                                             const TakeSeed& take);
 
 }  // namespace sim

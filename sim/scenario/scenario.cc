@@ -153,8 +153,8 @@ void read_quorum(const TomlTable& table, Options& options) {
     if (options.quorum.expected_votes != 0 && !runs_config(options)) {
         table.fail("expected_votes", "needs a profile such as \"config\"");
     }
-    if (const auto error = quorum_options_error(options)) {
-        table.fail(*error);
+    if (const auto checked = check_quorum_options(options); !checked) {
+        table.fail(checked.error());
     }
 }
 
@@ -220,8 +220,8 @@ std::string format_priorities(const Networks& networks) {
 Networks read_networks(const TomlTable& table, const Options& options) {
     const std::uint32_t count =
         table.count("networks", 1, kNetworksMax).value_or(default_networks(options.profile));
-    if (const auto error = networks_error(options, count)) {
-        table.fail("networks", *error);
+    if (const auto checked = check_networks(options, count); !checked) {
+        table.fail("networks", checked.error());
     }
     const NodeMask everybody = all_nodes(options.nodes);
     const NodeMask linked = count > 1 && !table.has("link_layer")
@@ -323,14 +323,15 @@ Result<Scenario> load_scenario(const std::string& path, std::optional<std::uint6
     return scenario;
 }
 
-std::optional<std::string> empty_file_error(const std::string& path) {
+Result<void> check_not_empty(const std::string& path) {
     TomlFile file(path);
     if (file.error() || !file.root().entries().empty()) {
-        return std::nullopt;
+        return {};
     }
-    return path +
-           ": the file describes no run; a scenario begins with lines like nodes = 3 and length = "
-           "\"60s\" (man totem-sim)";
+    return std::unexpected{
+        path +
+        ": the file describes no run; a scenario begins with lines like nodes = 3 and length = "
+        "\"60s\" (man totem-sim)"};
 }
 
 std::string format_scenario(const Scenario& scenario) {

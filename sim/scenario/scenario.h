@@ -28,8 +28,8 @@ inline constexpr std::int64_t kSecondsLeast = 10;
 // Reads a file; `seed` replaces its seed. The error names file, line and field.
 [[nodiscard]] totem::Result<Scenario> load_scenario(const std::string& path,
                                                     std::optional<std::uint64_t> seed = {});
-// The error for a file without any key, which is neither a seed file nor a scenario.
-[[nodiscard]] std::optional<std::string> empty_file_error(const std::string& path);
+// Fails for a file without any key, which is neither a seed file nor a scenario.
+[[nodiscard]] totem::Result<void> check_not_empty(const std::string& path);
 // The file that load_scenario() reads back to the same run.
 [[nodiscard]] std::string format_scenario(const Scenario& scenario);
 

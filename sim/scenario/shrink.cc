@@ -105,8 +105,7 @@ class Shrinker {
     void change_options(const std::function<void(Options&)>& edit) {
         Scenario next = best_;
         edit(next.options);
-        if (format_scenario(next) != format_scenario(best_) &&
-            !quorum_options_error(next.options)) {
+        if (format_scenario(next) != format_scenario(best_) && check_quorum_options(next.options)) {
             accept(std::move(next));
         }
     }

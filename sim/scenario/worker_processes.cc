@@ -149,15 +149,15 @@ class ProcessPool {
     }
 
     // A sanitizer reports leaks by the exit status. A crash in work that nobody wants is no error.
-    [[nodiscard]] std::optional<std::string> end() {
-        std::optional<std::string> error;
+    [[nodiscard]] totem::Result<void> end() {
+        totem::Result<void> ended;
         for (const WorkerProcess& worker : std::exchange(workers_, {})) {
             const int status = end_worker(worker);
             if (status != 0 && !(worker.index && WIFSIGNALED(status))) {
-                error = "a process of " + ending_text(status);
+                ended = std::unexpected{"a process of " + ending_text(status)};
             }
         }
-        return error;
+        return ended;
     }
 
   private:
@@ -189,7 +189,7 @@ class ProcessPool {
 
 }  // namespace
 
-std::optional<std::string> run_in_processes(
+totem::Result<void> run_in_processes(
     std::uint64_t count, unsigned jobs, const Work& work,
     const std::function<bool(std::uint64_t, const WorkResult&)>& take,
     const OnProgress& on_progress) {
@@ -205,7 +205,8 @@ std::optional<std::string> run_in_processes(
             ++started;
         }
         if (pool.empty()) {
-            return "cannot start a process: " + std::generic_category().message(errno);
+            return std::unexpected{"cannot start a process: " +
+                                   std::generic_category().message(errno)};
         }
         pool.collect(results, on_progress);
     }

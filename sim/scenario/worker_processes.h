@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 
 #include "totem/core/result.h"
@@ -20,7 +19,7 @@ using WorkResult = totem::Result<std::string, Crash>;
 // Calls work(0) to work(count - 1) in up to `jobs` forked processes, and replaces one that dies.
 // `take` gets the results in that order, in this process, until it returns false. The caller must
 // have no other thread. Returns an error that belongs to no piece of work, if there is one.
-[[nodiscard]] std::optional<std::string> run_in_processes(
+[[nodiscard]] totem::Result<void> run_in_processes(
     std::uint64_t count, unsigned jobs, const std::function<std::string(std::uint64_t)>& work,
     const std::function<bool(std::uint64_t, const WorkResult&)>& take,
     const std::function<void(double)>& on_progress = {});

@@ -134,7 +134,7 @@ TEST(AskTimeouts, MoreLossNeedsMoreRetransmits) {
         EXPECT_LT(mixed_failures_a_year(timers, rotation), 1);
         EXPECT_LT(false_failures_a_year(timers, rotation), 1);
         EXPECT_GE(pause_survived(timers, rotation), 2s);
-        EXPECT_EQ(experiment_error(experiment), std::nullopt);
+        EXPECT_EQ(check_experiment(experiment).error_or(""), "");
         before = timers.token_retransmits_before_loss;
     }
 }
@@ -272,7 +272,7 @@ TEST(WorkerProcesses, ACrashEndsOnlyItsOwnWork) {
             taken.push_back(result ? *result : result.error().kind + ": " + result.error().text);
             return index < 6;
         };
-        EXPECT_EQ(run_in_processes(1'000'000, jobs, work, take), std::nullopt);
+        EXPECT_EQ(run_in_processes(1'000'000, jobs, work, take).error_or(""), "");
         EXPECT_TRUE(taken == expected) << jobs;
     }
 }

@@ -275,7 +275,7 @@ TEST(Experiment, LossAndPausesExcludeNobodyOf32Nodes) {
                                        .lasts = 1500ms / (turn % 2 == 0 ? 1 : 1 + turn % 5),
                                        .nodes = {turn * 7 % 32}});
     }
-    ASSERT_EQ(sim::experiment_error(experiment), std::nullopt);
+    ASSERT_EQ(sim::check_experiment(experiment).error_or(""), "");
     const sim::Observation seen = sim::run_experiment(experiment);
     ASSERT_TRUE(seen.formed && seen.passed());
     EXPECT_TRUE(seen.failed_writes.empty());

@@ -111,10 +111,11 @@ TEST(Scenario, NamesAnyOf128Nodes) {
     sim::Request request;
     request.nodes = 128;
     request.seconds = 36000;
-    EXPECT_EQ(sim::request_error(request), "a run of 128 nodes may last at most 2250 seconds");
+    EXPECT_EQ(sim::check_request(request).error_or(""),
+              "a run of 128 nodes may last at most 2250 seconds");
     request.nodes = 14;
     request.seconds = 172800;
-    EXPECT_EQ(sim::request_error(request), std::nullopt);
+    EXPECT_EQ(sim::check_request(request).error_or(""), "");
 }
 
 TEST(Trace, IsInWords) {

@@ -19,7 +19,7 @@ TEST(Story, EverySeedCanBeRunAndAllKindsAndSizesOccur) {
     std::set<std::size_t> sizes;
     for (std::uint64_t seed = 1; seed <= 500; ++seed) {
         const sim::Experiment story = sim::draw_story(seed);
-        ASSERT_EQ(sim::experiment_error(story).value_or(""), "") << seed;
+        ASSERT_EQ(sim::check_experiment(story).error_or(""), "") << seed;
         sizes.insert(story.cluster.nodes.size());
         for (const sim::Incident& trouble : story.timeline) {
             kinds.insert(trouble.kind);

@@ -136,7 +136,7 @@ class DriverTest : public ::testing::Test, public DriverListener {
         config.local = ip("127.0.0.1");
         config.port = port_;
         config.peers = {{kSelf, config.local}, {kPeer, ip("127.0.0.2")}};
-        ASSERT_FALSE(link_.configure(std::span(&config, 1), driver_.link_listener()));
+        ASSERT_TRUE(link_.configure(std::span(&config, 1), driver_.link_listener()));
         ASSERT_TRUE(server_.start());
         server_.set_ready(true);
         driver_.input(Input(Start{0}));

@@ -69,14 +69,14 @@ void KnetTransport::use_keys(std::shared_ptr<KnetCipher> sends, std::shared_ptr<
     }
 }
 
-std::optional<LinkError> KnetTransport::configure(Settings settings, LinkListener& listener) {
+Result<void, LinkError> KnetTransport::configure(Settings settings, LinkListener& listener) {
     TOTEM_CHECK(sends_ != nullptr);
     flush();
     for (LinkConfig& link : settings.links) {
         link.framing = this;
     }
-    if (auto error = networks_->configure(settings.links, listener)) {
-        return error;
+    if (auto done = networks_->configure(settings.links, listener); !done) {
+        return done;
     }
     listener_ = &listener;
     unsent_when_cleared_.clear();
@@ -101,7 +101,7 @@ std::optional<LinkError> KnetTransport::configure(Settings settings, LinkListene
     }
     port_->wake(to_instant(Clock::now()), effects_);  // the first pings precede the first frame
     flush();
-    return std::nullopt;
+    return {};
 }
 
 void KnetTransport::on_interface(const LinkChange& change) {

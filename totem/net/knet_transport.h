@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "totem/core/result.h"
 #include "totem/knet/port.h"
 #include "totem/net/frame_transport.h"
 #include "totem/net/knet_compression.h"
@@ -66,7 +67,7 @@ class KnetTransport final : public FrameTransport, private Framing, private knet
         int compression_level = 0;
     };
     // Opens the transport, or applies a reload. After an error nothing has changed.
-    [[nodiscard]] std::optional<LinkError> configure(Settings settings, LinkListener& listener);
+    [[nodiscard]] Result<void, LinkError> configure(Settings settings, LinkListener& listener);
     void on_interface(const LinkChange& change);
 
     void queue(const Datagram& datagram) override;

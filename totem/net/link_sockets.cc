@@ -37,12 +37,12 @@ Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
     const bool udp = config.transport == Transport::kUdp;
     sockets.options_.reuse_address = udp;
     sockets.options_.dscp = config.dscp;
-    std::optional<LinkError> failed = sockets.bind(sockets.unicast_, local, config.port);
-    if (!failed && udp) {
-        failed = sockets.open_multicast(config);
+    auto opened = sockets.bind(sockets.unicast_, local, config.port);
+    if (opened && udp) {
+        opened = sockets.open_multicast(config);
     }
-    if (failed) {
-        return std::unexpected{*std::move(failed)};
+    if (!opened) {
+        return std::unexpected{opened.error()};
     }
     sockets.segmentation_error_ = net::segmentation_error(sockets.sender());
     if (config.offload) {
@@ -52,19 +52,20 @@ Result<LinkSockets, LinkError> LinkSockets::open(const LinkConfig& config) {
     return sockets;
 }
 
-std::optional<LinkError> LinkSockets::open_multicast(const LinkConfig& config) {
+Result<void, LinkError> LinkSockets::open_multicast(const LinkConfig& config) {
     // The interface is always that of the local address, whatever scope the group names.
     group_ = config.broadcast ? kBroadcast : config.group.without_scope();
     if (group_.family != local_.family || (!config.broadcast && !group_.is_multicast())) {
-        return error(group_.to_string() + " is no multicast address for " + text_with_zone(local_),
-                     EINVAL);
+        return std::unexpected{error(
+            group_.to_string() + " is no multicast address for " + text_with_zone(local_), EINVAL)};
     }
     ttl_ = config.ttl;
     options_.broadcast = config.broadcast;
     sending_port_ = static_cast<std::uint16_t>(config.port - 1);
     // A socket that is bound to a group of link-local scope is tied to one interface for good.
-    if (auto failed = bind(multicast_, group_.needs_scope() ? kAnyV6 : group_, config.port)) {
-        return failed;
+    if (auto bound = bind(multicast_, group_.needs_scope() ? kAnyV6 : group_, config.port);
+        !bound) {
+        return bound;
     }
     // Keeps frames of other links out until the interface is known. The interface watch repeats
     // this call, and reports its failure.
@@ -72,17 +73,18 @@ std::optional<LinkError> LinkSockets::open_multicast(const LinkConfig& config) {
     return bind(sender_, local_, sending_port_);
 }
 
-std::optional<LinkError> LinkSockets::bind(FileDescriptor& socket, const IpAddress& address,
-                                           std::uint16_t port) const {
+Result<void, LinkError> LinkSockets::bind(FileDescriptor& socket, const IpAddress& address,
+                                          std::uint16_t port) const {
     Result<FileDescriptor, SocketError> opened = open_socket(address, port, options_);
     if (opened) {
         socket = std::move(*opened);
-        return std::nullopt;
+        return {};
     }
     const SocketError& failed = opened.error();
-    return error(totem::text("cannot open UDP socket {} port {}: {}: {}", text_with_zone(address),
-                             port, failed.call, std::generic_category().message(failed.code)),
-                 failed.code);
+    return std::unexpected{
+        error(totem::text("cannot open UDP socket {} port {}: {}: {}", text_with_zone(address),
+                          port, failed.call, std::generic_category().message(failed.code)),
+              failed.code)};
 }
 
 LinkError LinkSockets::error(const std::string& text, int code) const {

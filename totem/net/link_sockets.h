@@ -38,9 +38,9 @@ class LinkSockets {
     [[nodiscard]] FileDescriptor open_extra_sender(unsigned interface_index) const;
 
   private:
-    [[nodiscard]] std::optional<LinkError> open_multicast(const LinkConfig& config);
-    [[nodiscard]] std::optional<LinkError> bind(FileDescriptor& socket, const IpAddress& address,
-                                                std::uint16_t port) const;
+    [[nodiscard]] Result<void, LinkError> open_multicast(const LinkConfig& config);
+    [[nodiscard]] Result<void, LinkError> bind(FileDescriptor& socket, const IpAddress& address,
+                                               std::uint16_t port) const;
     [[nodiscard]] LinkError error(const std::string& text, int code) const;
 
     LinkId link_{};

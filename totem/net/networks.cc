@@ -15,8 +15,8 @@ bool same_sockets(const LinkConfig& a, const LinkConfig& b) {
 
 }  // namespace
 
-std::optional<LinkError> Networks::configure(std::span<const LinkConfig> configs,
-                                             LinkListener& listener, PacketSeal* seal) {
+Result<void, LinkError> Networks::configure(std::span<const LinkConfig> configs,
+                                            LinkListener& listener, PacketSeal* seal) {
     std::vector<Entry> next;
     for (LinkConfig config : configs) {
         config.guard = &guard_;
@@ -28,7 +28,7 @@ std::optional<LinkError> Networks::configure(std::span<const LinkConfig> configs
         }
         next.push_back({config, std::make_shared<UdpLink>(*io_, *ready_, *pool_)});
         if (auto opened = next.back().link->open(config, listener, seal); !opened) {
-            return opened.error();
+            return std::unexpected{opened.error()};
         }
     }
     flush();
@@ -41,7 +41,7 @@ std::optional<LinkError> Networks::configure(std::span<const LinkConfig> configs
     for (const Entry& entry : entries_) {
         entry.link->reconfigure(entry.config);
     }
-    return std::nullopt;
+    return {};
 }
 
 void Networks::close() {

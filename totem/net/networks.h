@@ -8,6 +8,7 @@
 #include <span>
 #include <vector>
 
+#include "totem/core/result.h"
 #include "totem/net/frame_transport.h"
 #include "totem/net/udp_link.h"
 
@@ -21,9 +22,9 @@ class Networks final : public FrameTransport {
 
     // Makes `configs` the links. A link whose sockets stay the same only gets the new node list.
     // After an error nothing has changed. Not to be called while a link is calling its listener.
-    [[nodiscard]] std::optional<LinkError> configure(std::span<const LinkConfig> configs,
-                                                     LinkListener& listener,
-                                                     PacketSeal* seal = nullptr);
+    [[nodiscard]] Result<void, LinkError> configure(std::span<const LinkConfig> configs,
+                                                    LinkListener& listener,
+                                                    PacketSeal* seal = nullptr);
     void close() override;
 
     // As those of UdpLink, for all links. A datagram for a network that is gone is dropped.

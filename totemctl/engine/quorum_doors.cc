@@ -44,9 +44,9 @@ void read_map(const Map& map, View& view) {
 
 }  // namespace
 
-std::optional<DoorError> QuorumDoors::open() {
+totem::Result<void, DoorError> QuorumDoors::open() {
     if (map_.open() != CS_OK) {
-        return unreachable("Cannot initialize CMAP service");
+        return std::unexpected{unreachable("Cannot initialize CMAP service")};
     }
     // The model that tells which ring it speaks of.
     quorum_model_v1_data_t model{};
@@ -58,19 +58,19 @@ std::optional<DoorError> QuorumDoors::open() {
             auto* data = reinterpret_cast<quorum_model_data_t*>(&model);
             return ::quorum_model_initialize(handle, QUORUM_MODEL_V1, data, &type, &told_);
         }) != CS_OK) {
-        return unreachable("Cannot initialize QUORUM service");
+        return std::unexpected{unreachable("Cannot initialize QUORUM service")};
     }
     if (cfg_.open() != CS_OK) {
-        return unreachable("Cannot initialise CFG service");
+        return std::unexpected{unreachable("Cannot initialise CFG service")};
     }
     votequorum_ = type != QUORUM_FREE && map_.text("quorum.provider") == "corosync_votequorum";
     votequorum_callbacks_t none{};
     if (votequorum_ && votes_.open([&](auto* handle) {
             return ::votequorum_initialize(handle, &none);
         }) != CS_OK) {
-        return unreachable("Cannot initialise VOTEQUORUM service");
+        return std::unexpected{unreachable("Cannot initialise VOTEQUORUM service")};
     }
-    return std::nullopt;
+    return {};
 }
 
 void QuorumDoors::on_quorum(quorum_handle_t door, std::uint32_t quorate, quorum_ring_id ring,
@@ -90,14 +90,15 @@ void QuorumDoors::on_quorum(quorum_handle_t door, std::uint32_t quorate, quorum_
     }
 }
 
-std::optional<DoorError> QuorumDoors::subscribe(unsigned flags) {
+totem::Result<void, DoorError> QuorumDoors::subscribe(unsigned flags) {
     told_.told = false;
     const auto error = patiently([&] { return ::quorum_trackstart(quorum_.handle(), flags); });
-    return error == CS_OK ? std::nullopt
-                          : std::optional{failed("Unable to start quorum status tracking", error)};
+    return error == CS_OK
+               ? totem::Result<void, DoorError>{}
+               : std::unexpected{failed("Unable to start quorum status tracking", error)};
 }
 
-std::optional<DoorError> QuorumDoors::wait(Wait wait) {
+totem::Result<void, DoorError> QuorumDoors::wait(Wait wait) {
     const std::string what = "Unable to dispatch quorum status";
     int fd = -1;
     ::quorum_fd_get(quorum_.handle(), &fd);
@@ -108,33 +109,33 @@ std::optional<DoorError> QuorumDoors::wait(Wait wait) {
         static_cast<void>(::poll(&ready, 1, kPollMs));
         const cs_error_t error = ::quorum_dispatch(quorum_.handle(), CS_DISPATCH_ONE_NONBLOCKING);
         if (error != CS_OK && error != CS_ERR_TRY_AGAIN) {
-            return failed(what, error);
+            return std::unexpected{failed(what, error)};
         }
         if (wait == Wait::kForAnswer && steady_clock::now() >= deadline) {
-            return failed(what, CS_ERR_TIMEOUT);
+            return std::unexpected{failed(what, CS_ERR_TIMEOUT)};
         }
     }
     told_.told = false;
-    return std::nullopt;
+    return {};
 }
 
 totem::Result<View, DoorError> QuorumDoors::look() {
-    if (auto error = subscribe(CS_TRACK_CURRENT)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto subscribed = subscribe(CS_TRACK_CURRENT); !subscribed) {
+        return std::unexpected{subscribed.error()};
     }
-    if (auto error = wait(Wait::kForAnswer)) {
-        return std::unexpected{std::move(*error)};
+    if (const auto told = wait(Wait::kForAnswer); !told) {
+        return std::unexpected{told.error()};
     }
     return view();
 }
 
 DoorError QuorumDoors::follow(const std::function<void(const View&)>& see) {
-    if (auto error = subscribe(CS_TRACK_CURRENT | CS_TRACK_CHANGES)) {
-        return std::move(*error);
+    if (const auto subscribed = subscribe(CS_TRACK_CURRENT | CS_TRACK_CHANGES); !subscribed) {
+        return subscribed.error();
     }
     while (true) {
-        if (auto error = wait(Wait::kForChange)) {
-            return std::move(*error);
+        if (const auto told = wait(Wait::kForChange); !told) {
+            return told.error();
         }
         const auto now = view();
         if (!now) {
@@ -160,8 +161,8 @@ totem::Result<View, DoorError> QuorumDoors::view() {
         view.members.push_back(std::move(member));
     }
     if (votequorum_) {
-        if (auto error = read_votes(view)) {
-            return std::unexpected{std::move(*error)};
+        if (const auto read = read_votes(view); !read) {
+            return std::unexpected{read.error()};
         }
     }
     return view;
@@ -172,10 +173,10 @@ cs_error_t QuorumDoors::info(NodeId node, votequorum_info& info) const {
         [&] { return ::votequorum_getinfo(votes_.handle(), totem::raw(node), &info); });
 }
 
-std::optional<DoorError> QuorumDoors::read_votes(View& view) const {
+totem::Result<void, DoorError> QuorumDoors::read_votes(View& view) const {
     votequorum_info own{};
     if (const auto error = info(totem::kNoNode, own); error != CS_OK) {
-        return failed("Unable to get node info", error);
+        return std::unexpected{failed("Unable to get node info", error)};
     }
     view.self = NodeId{own.node_id};
     view.sums = {own.node_expected_votes, own.highest_expected, own.total_votes, own.quorum,
@@ -192,39 +193,39 @@ std::optional<DoorError> QuorumDoors::read_votes(View& view) const {
         member.device_name.assign(its.qdevice_name,
                                   ::strnlen(its.qdevice_name, sizeof its.qdevice_name));
     }
-    return std::nullopt;
+    return {};
 }
 
-std::optional<DoorError> QuorumDoors::set_expected(std::uint32_t votes) {
+totem::Result<void, DoorError> QuorumDoors::set_expected(std::uint32_t votes) {
     const auto error = patiently([&] { return ::votequorum_setexpected(votes_.handle(), votes); });
-    return error == CS_OK ? std::nullopt
-                          : std::optional{failed("Unable to set expected votes", error)};
+    return error == CS_OK ? totem::Result<void, DoorError>{}
+                          : std::unexpected{failed("Unable to set expected votes", error)};
 }
 
-std::optional<DoorError> QuorumDoors::set_votes(NodeId node, std::uint32_t votes) {
+totem::Result<void, DoorError> QuorumDoors::set_votes(NodeId node, std::uint32_t votes) {
     const auto own = map_.number("runtime.votequorum.this_node_id").value_or(0);
     const NodeId whose = node == totem::kNoNode ? NodeId{own} : node;
     const auto error =
         patiently([&] { return ::votequorum_setvotes(votes_.handle(), totem::raw(whose), votes); });
     return error == CS_OK
-               ? std::nullopt
-               : std::optional{failed(
+               ? totem::Result<void, DoorError>{}
+               : std::unexpected{failed(
                      totem::text("Unable to set votes {} for nodeid: {}", votes, text_of(whose)),
                      error)};
 }
 
-std::optional<DoorError> QuorumDoors::unregister_device() {
+totem::Result<void, DoorError> QuorumDoors::unregister_device() {
     votequorum_info own{};
     if (const auto error = info(totem::kNoNode, own); error != CS_OK) {
-        return failed("Unable to get quorum device info", error);
+        return std::unexpected{failed("Unable to get quorum device info", error)};
     }
     if ((own.flags & kDeviceRegistered) == 0) {
-        return std::nullopt;
+        return {};
     }
     const auto error = patiently(
         [&] { return ::votequorum_qdevice_unregister(votes_.handle(), own.qdevice_name); });
-    return error == CS_OK ? std::nullopt
-                          : std::optional{failed("Unable to unregister quorum device", error)};
+    return error == CS_OK ? totem::Result<void, DoorError>{}
+                          : std::unexpected{failed("Unable to unregister quorum device", error)};
 }
 
 }  // namespace totemctl

@@ -7,7 +7,6 @@
 #include <corosync/quorum.h>
 #include <corosync/votequorum.h>
 #include <functional>
-#include <optional>
 
 #include "totem/core/result.h"
 #include "totemctl/engine/cfg.h"
@@ -19,8 +18,8 @@ namespace totemctl {
 
 class QuorumDoors {
   public:
-    // To be called first; empty when it has succeeded.
-    [[nodiscard]] std::optional<DoorError> open();
+    // To be called first.
+    [[nodiscard]] totem::Result<void, DoorError> open();
 
     // False: there is no quorum provider, and none of the changes below can be asked for.
     [[nodiscard]] bool votequorum() const { return votequorum_; }
@@ -29,11 +28,11 @@ class QuorumDoors {
     // Gives the present state, then every new one. Ends only with an error.
     [[nodiscard]] DoorError follow(const std::function<void(const View&)>& see);
 
-    [[nodiscard]] std::optional<DoorError> set_expected(std::uint32_t votes);
+    [[nodiscard]] totem::Result<void, DoorError> set_expected(std::uint32_t votes);
     // kNoNode: of this node.
-    [[nodiscard]] std::optional<DoorError> set_votes(totem::NodeId node, std::uint32_t votes);
+    [[nodiscard]] totem::Result<void, DoorError> set_votes(totem::NodeId node, std::uint32_t votes);
     // Done as well when there is none.
-    [[nodiscard]] std::optional<DoorError> unregister_device();
+    [[nodiscard]] totem::Result<void, DoorError> unregister_device();
 
   private:
     // What the engine has told of quorum last.
@@ -46,12 +45,12 @@ class QuorumDoors {
     static void on_quorum(quorum_handle_t door, std::uint32_t quorate, quorum_ring_id ring,
                           std::uint32_t count, const std::uint32_t* members);
 
-    [[nodiscard]] std::optional<DoorError> subscribe(unsigned flags);
+    [[nodiscard]] totem::Result<void, DoorError> subscribe(unsigned flags);
     enum class Wait { kForAnswer, kForChange };
-    [[nodiscard]] std::optional<DoorError> wait(Wait wait);
+    [[nodiscard]] totem::Result<void, DoorError> wait(Wait wait);
     // All that is asked for anew after on_quorum().
     [[nodiscard]] totem::Result<View, DoorError> view();
-    [[nodiscard]] std::optional<DoorError> read_votes(View& view) const;
+    [[nodiscard]] totem::Result<void, DoorError> read_votes(View& view) const;
     [[nodiscard]] cs_error_t info(totem::NodeId node, votequorum_info& info) const;
 
     Map map_;

@@ -265,20 +265,21 @@ std::string metrics_text(const Snapshot& snapshot) {
 }
 
 // The collector must never read half of a file, and ignores names that do not end in .prom.
-std::optional<std::string> replace_metrics_file(const std::string& name, const std::string& text) {
+totem::Result<void> replace_metrics_file(const std::string& name, const std::string& text) {
     std::error_code error;
     const std::filesystem::path path = std::filesystem::absolute(name, error);
     const auto status = std::filesystem::symlink_status(path, error);
     if (name.empty() || (exists(status) && !is_regular_file(status))) {
-        return "--output '" + name + "': must name a regular file";
+        return std::unexpected{"--output '" + name + "': must name a regular file"};
     }
     if (!std::filesystem::is_directory(path.parent_path(), error)) {
-        return "--output '" + name + "': its directory does not exist";
+        return std::unexpected{"--output '" + name + "': its directory does not exist"};
     }
     if (const auto written = totem::host::replace_durably(path, text, {}); !written) {
-        return "cannot write '" + name + "' - " + std::generic_category().message(written.error());
+        return std::unexpected{"cannot write '" + name + "' - " +
+                               std::generic_category().message(written.error())};
     }
-    return std::nullopt;
+    return {};
 }
 
 }  // namespace totemctl::health

@@ -2,16 +2,15 @@
 // metrics.
 #pragma once
 
-#include <optional>
 #include <string>
 
+#include "totem/core/result.h"
 #include "totemctl/health/snapshot.h"
 
 namespace totemctl::health {
 
 [[nodiscard]] std::string metrics_text(const Snapshot& snapshot);
-// Returns the error, if any.
-[[nodiscard]] std::optional<std::string> replace_metrics_file(const std::string& name,
-                                                              const std::string& text);
+[[nodiscard]] totem::Result<void> replace_metrics_file(const std::string& name,
+                                                       const std::string& text);
 
 }  // namespace totemctl::health

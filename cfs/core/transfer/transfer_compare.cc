@@ -60,46 +60,47 @@ std::optional<AskRanges> TreeComparison::next() {
     return question;
 }
 
-TreeComparison::Problem TreeComparison::take(const TreeView& own, const AskRanges& asked,
-                                             const RangesAre& answer) {
+totem::Result<void, TransferError> TreeComparison::take(const TreeView& own, const AskRanges& asked,
+                                                        const RangesAre& answer) {
     if (answer.ranges.size() != asked.ranges.size()) {
-        return bad(asked.ranges.front());
+        return std::unexpected{bad(asked.ranges.front())};
     }
     for (std::size_t i = 0; i < asked.ranges.size(); ++i) {
         const auto open = asked_.extract(asked.ranges[i].from);
         TOTEM_CHECK(!open.empty());
-        if (const Problem problem = take(own, open.mapped(), answer.ranges[i])) {
-            return problem;
+        if (auto taken = take(own, open.mapped(), answer.ranges[i]); !taken) {
+            return taken;
         }
     }
-    return std::nullopt;
+    return {};
 }
 
-TreeComparison::Problem TreeComparison::take_shares(const TreeView& own, const Open& open,
-                                                    const RangeIs& is) {
+totem::Result<void, TransferError> TreeComparison::take_shares(const TreeView& own,
+                                                               const Open& open,
+                                                               const RangeIs& is) {
     const std::vector<InodeRange> shares = cut(open.range, is.cuts);
     if (is.shares.size() != shares.size()) {
-        return bad(open.range);
+        return std::unexpected{bad(open.range)};
     }
     Summary sum;
     for (std::size_t i = 0; i < shares.size(); ++i) {
         // Each share has fewer entries than the range, so that splitting ends.
         if (!possible(shares[i], is.shares[i]) || is.shares[i].inodes >= open.theirs.inodes) {
-            return bad(open.range);
+            return std::unexpected{bad(open.range)};
         }
         sum += is.shares[i];
     }
     if (sum != open.theirs) {
-        return bad(open.range);
+        return std::unexpected{bad(open.range)};
     }
     for (std::size_t i = 0; i < shares.size(); ++i) {
         classify(own, shares[i], is.shares[i]);
     }
-    return std::nullopt;
+    return {};
 }
 
-TreeComparison::Problem TreeComparison::take(const TreeView& own, const Open& open,
-                                             const RangeIs& is) {
+totem::Result<void, TransferError> TreeComparison::take(const TreeView& own, const Open& open,
+                                                        const RangeIs& is) {
     if (open.theirs.inodes > kListedMax) {
         return take_shares(own, open, is);
     }
@@ -107,15 +108,15 @@ TreeComparison::Problem TreeComparison::take(const TreeView& own, const Open& op
     for (const Listed& listed : is.listed) {
         if (listed.inode < open.range.from || !(listed.inode < open.range.to) ||
             listed.size > kFileBytesCeiling) {
-            return bad(open.range);
+            return std::unexpected{bad(open.range)};
         }
         sum += Summary{1, listed.size, listed.digest};
     }
     if (sum != open.theirs) {
-        return bad(open.range);
+        return std::unexpected{bad(open.range)};
     }
     compare(own, open.range, is.listed);
-    return std::nullopt;
+    return {};
 }
 
 // Both are ascending.

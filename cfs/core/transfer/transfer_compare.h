@@ -13,20 +13,20 @@
 #include "cfs/core/transfer/transfer_codec.h"
 #include "cfs/core/transfer/transfer_error.h"
 #include "cfs/core/tree/tree_view.h"
+#include "totem/core/result.h"
 
 namespace cfs {
 
 class TreeComparison {
   public:
-    using Problem = std::optional<TransferError>;
-
     // The other tree amounts to `theirs`.
     void begin(const TreeView& own, const Summary& theirs);
 
     // What can be asked now: at most kRangesPerQuestion ranges, or nothing.
     [[nodiscard]] std::optional<AskRanges> next();
-    [[nodiscard]] Problem take(const TreeView& own, const AskRanges& asked,
-                               const RangesAre& answer);
+    [[nodiscard]] totem::Result<void, TransferError> take(const TreeView& own,
+                                                          const AskRanges& asked,
+                                                          const RangesAre& answer);
     // Nothing is to be asked, and nothing is under way.
     [[nodiscard]] bool done() const noexcept { return waiting_.empty() && asked_.empty(); }
 
@@ -44,8 +44,11 @@ class TreeComparison {
     };
 
     void classify(const TreeView& own, const InodeRange& range, const Summary& theirs);
-    [[nodiscard]] Problem take(const TreeView& own, const Open& open, const RangeIs& is);
-    [[nodiscard]] Problem take_shares(const TreeView& own, const Open& open, const RangeIs& is);
+    [[nodiscard]] totem::Result<void, TransferError> take(const TreeView& own, const Open& open,
+                                                          const RangeIs& is);
+    [[nodiscard]] totem::Result<void, TransferError> take_shares(const TreeView& own,
+                                                                 const Open& open,
+                                                                 const RangeIs& is);
     void compare(const TreeView& own, const InodeRange& range, const std::vector<Listed>& listed);
 
     std::map<Inode, Open> waiting_;  // by the first inode

@@ -111,25 +111,26 @@ std::optional<AskBlocks> EntryCollector::next_blocks(bool all_wanted) {
     return question;
 }
 
-EntryCollector::Problem EntryCollector::take(const TreeView& own, const AskEntries& asked,
-                                             const EntriesAre& answer) {
+totem::Result<void, TransferError> EntryCollector::take(const TreeView& own,
+                                                        const AskEntries& asked,
+                                                        const EntriesAre& answer) {
     if (answer.entries.size() != asked.inodes.size()) {
-        return bad_entry(asked.inodes.front());
+        return std::unexpected{bad_entry(asked.inodes.front())};
     }
     for (std::size_t i = 0; i < asked.inodes.size(); ++i) {
         const auto wanted = asked_.extract(asked.inodes[i]);
         TOTEM_CHECK(!wanted.empty());
-        if (const Problem problem = take(own, wanted.mapped(), answer.entries[i])) {
-            return problem;
+        if (auto taken = take(own, wanted.mapped(), answer.entries[i]); !taken) {
+            return taken;
         }
     }
-    return std::nullopt;
+    return {};
 }
 
-EntryCollector::Problem EntryCollector::take(const TreeView& own, const Listed& listed,
-                                             const SentEntry& sent) {
+totem::Result<void, TransferError> EntryCollector::take(const TreeView& own, const Listed& listed,
+                                                        const SentEntry& sent) {
     if (sent.entry.inode != listed.inode || sent.size != listed.size) {
-        return bad_entry(listed.inode);
+        return std::unexpected{bad_entry(listed.inode)};
     }
     ++fetched_;
     content_bytes_ -= listed.size;
@@ -140,7 +141,7 @@ EntryCollector::Problem EntryCollector::take(const TreeView& own, const Listed& 
     for (const SentBlock& sent_block : sent.blocks) {
         BlockRef block = block_of(sent_block.bytes);
         if (!block) {
-            return bad_entry(listed.inode);
+            return std::unexpected{bad_entry(listed.inode)};
         }
         put_at(small.blocks, sent_block.number, std::move(block));
     }
@@ -163,10 +164,11 @@ std::vector<const std::vector<BlockRef>*> EntryCollector::blocks_here(const Tree
     return lists;
 }
 
-EntryCollector::Problem EntryCollector::take_large(const TreeView& own, const Listed& listed,
-                                                   const SentEntry& sent) {
+totem::Result<void, TransferError> EntryCollector::take_large(const TreeView& own,
+                                                              const Listed& listed,
+                                                              const SentEntry& sent) {
     if (digest_of(sent.entry, sent.size, sent.digests) != listed.digest) {
-        return bad_entry(listed.inode);
+        return std::unexpected{bad_entry(listed.inode)};
     }
     const BlockLists here_already = blocks_here(own, listed.inode);
     Large large{sent.entry, sent.size, listed.digest, {}, 0};
@@ -182,12 +184,14 @@ EntryCollector::Problem EntryCollector::take_large(const TreeView& own, const Li
         return complete(std::move(large));
     }
     large_.emplace(listed.inode, std::move(large));
-    return std::nullopt;
+    return {};
 }
 
-EntryCollector::Problem EntryCollector::take(const AskBlocks& asked, const BlocksAre& answer) {
+totem::Result<void, TransferError> EntryCollector::take(const AskBlocks& asked,
+                                                        const BlocksAre& answer) {
     if (answer.blocks.size() != asked.blocks.size()) {
-        return TransferError{TransferProblem::kBadBlock, {}, asked.blocks.front().inode};
+        return std::unexpected{
+            TransferError{TransferProblem::kBadBlock, {}, asked.blocks.front().inode}};
     }
     for (std::size_t i = 0; i < asked.blocks.size(); ++i) {
         const BlockName& name = asked.blocks[i];
@@ -196,7 +200,7 @@ EntryCollector::Problem EntryCollector::take(const AskBlocks& asked, const Block
         TOTEM_CHECK(!wanted.empty() && file != large_.end());
         BlockRef block = block_of(answer.blocks[i]);
         if (!block || block->digest != wanted.mapped()) {
-            return TransferError{TransferProblem::kBadBlock, {}, name.inode};
+            return std::unexpected{TransferError{TransferProblem::kBadBlock, {}, name.inode}};
         }
         ++fetched_blocks_;
         Large& large = file->second;
@@ -204,25 +208,25 @@ EntryCollector::Problem EntryCollector::take(const AskBlocks& asked, const Block
         if (--large.missing > 0) {
             continue;
         }
-        if (const Problem problem = complete(std::move(large_.extract(file).mapped()))) {
-            return problem;
+        if (auto done = complete(std::move(large_.extract(file).mapped())); !done) {
+            return done;
         }
     }
-    return std::nullopt;
+    return {};
 }
 
-EntryCollector::Problem EntryCollector::complete(Large large) {
+totem::Result<void, TransferError> EntryCollector::complete(Large large) {
     const Inode inode = large.entry.inode;
     if (!Content::well_formed(large.size, large.blocks)) {
-        return bad_entry(inode);
+        return std::unexpected{bad_entry(inode)};
     }
     large.entry.content = Content(large.size, std::move(large.blocks));
     EntryRef entry = sealed(std::move(large.entry));
     if (entry->digest != large.digest) {
-        return bad_entry(inode);
+        return std::unexpected{bad_entry(inode)};
     }
     got_.emplace(inode, std::move(entry));
-    return std::nullopt;
+    return {};
 }
 
 std::vector<EntryRef> EntryCollector::entries() const {

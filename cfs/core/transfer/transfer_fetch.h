@@ -14,6 +14,7 @@
 #include "cfs/core/transfer/transfer_error.h"
 #include "cfs/core/tree/entry.h"
 #include "cfs/core/tree/tree_view.h"
+#include "totem/core/result.h"
 
 namespace cfs {
 
@@ -25,17 +26,17 @@ struct TransferCache {
 
 class EntryCollector {
   public:
-    using Problem = std::optional<TransferError>;
-
     explicit EntryCollector(TransferCache cache) : cache_(std::move(cache)) {}
 
     void want(const Listed& listed);
 
     // What can be asked now. As long as not `all_wanted` are known, only what fills a message.
     [[nodiscard]] std::optional<TransferQuestion> next(bool all_wanted);
-    [[nodiscard]] Problem take(const TreeView& own, const AskEntries& asked,
-                               const EntriesAre& answer);
-    [[nodiscard]] Problem take(const AskBlocks& asked, const BlocksAre& answer);
+    [[nodiscard]] totem::Result<void, TransferError> take(const TreeView& own,
+                                                          const AskEntries& asked,
+                                                          const EntriesAre& answer);
+    [[nodiscard]] totem::Result<void, TransferError> take(const AskBlocks& asked,
+                                                          const BlocksAre& answer);
     // All that is wanted so far is there.
     [[nodiscard]] bool done() const noexcept {
         return waiting_.empty() && asked_.empty() && large_.empty();
@@ -63,12 +64,14 @@ class EntryCollector {
 
     [[nodiscard]] std::optional<AskEntries> next_entries(bool all_wanted);
     [[nodiscard]] std::optional<AskBlocks> next_blocks(bool all_wanted);
-    [[nodiscard]] Problem take(const TreeView& own, const Listed& listed, const SentEntry& sent);
-    [[nodiscard]] Problem take_large(const TreeView& own, const Listed& listed,
-                                     const SentEntry& sent);
+    [[nodiscard]] totem::Result<void, TransferError> take(const TreeView& own, const Listed& listed,
+                                                          const SentEntry& sent);
+    [[nodiscard]] totem::Result<void, TransferError> take_large(const TreeView& own,
+                                                                const Listed& listed,
+                                                                const SentEntry& sent);
     [[nodiscard]] std::vector<const std::vector<BlockRef>*> blocks_here(const TreeView& own,
                                                                         Inode inode) const;
-    [[nodiscard]] Problem complete(Large large);
+    [[nodiscard]] totem::Result<void, TransferError> complete(Large large);
 
     TransferCache cache_;
     std::map<Inode, EntryRef> got_;

@@ -10,7 +10,9 @@ using totem::Result;
 
 namespace {
 
-TransferError other_kind() { return {TransferProblem::kOtherKind}; }
+Result<void, TransferError> other_kind() {
+    return std::unexpected{TransferError{TransferProblem::kOtherKind}};
+}
 
 }  // namespace
 
@@ -59,82 +61,83 @@ Result<TransferReceiver::Taken, TransferError> TransferReceiver::take(Bytes answ
         return Taken::kIgnored;
     }
     const auto message = decode_transfer_answer(answer);
-    Problem problem;
+    Result<void, TransferError> taken;
     if (!message) {
-        problem = TransferError{TransferProblem::kMalformed, message.error()};
+        taken = std::unexpected{TransferError{TransferProblem::kMalformed, message.error()}};
     } else if (message->head.question > last_question_) {
-        problem = TransferError{TransferProblem::kNotAsked};
+        taken = std::unexpected{TransferError{TransferProblem::kNotAsked}};
     } else if (!asked_.contains(message->head.question)) {
         return Taken::kIgnored;
     } else {
         ++progress_.answers;
         progress_.answer_bytes += answer.size();
-        problem = take_answer(*message);
+        taken = take_answer(*message);
     }
-    if (problem) {
+    if (!taken) {
         ended_ = true;
-        return std::unexpected{*problem};
+        return std::unexpected{taken.error()};
     }
     return Taken::kTaken;
 }
 
-TransferReceiver::Problem TransferReceiver::take_answer(const TransferAnswered& message) {
+Result<void, TransferError> TransferReceiver::take_answer(const TransferAnswered& message) {
     const TransferQuestion question = asked_.extract(message.head.question).mapped();
     if (goal_ && goal_->position != message.snapshot) {
-        return TransferError{TransferProblem::kOtherSnapshot};
+        return std::unexpected{TransferError{TransferProblem::kOtherSnapshot}};
     }
     return std::visit([&](const auto& asked) { return take_answer(asked, message); }, question);
 }
 
-TransferReceiver::Problem TransferReceiver::take_answer(const AskSnapshot& /*asked*/,
-                                                        const TransferAnswered& message) {
+Result<void, TransferError> TransferReceiver::take_answer(const AskSnapshot& /*asked*/,
+                                                          const TransferAnswered& message) {
     const auto* answer = std::get_if<SnapshotIs>(&message.answer);
     return answer != nullptr ? begin(*answer, message.snapshot) : other_kind();
 }
 
-TransferReceiver::Problem TransferReceiver::take_answer(const AskRanges& asked,
-                                                        const TransferAnswered& message) {
+Result<void, TransferError> TransferReceiver::take_answer(const AskRanges& asked,
+                                                          const TransferAnswered& message) {
     const auto* answer = std::get_if<RangesAre>(&message.answer);
     if (answer == nullptr) {
         return other_kind();
     }
-    const Problem problem = comparison_.take(own_, asked, *answer);
+    const auto taken = comparison_.take(own_, asked, *answer);
     for (const Listed& listed : comparison_.take_wanted()) {
         entries_.want(listed);
     }
-    return problem;
+    return taken;
 }
 
-TransferReceiver::Problem TransferReceiver::take_answer(const AskEntries& asked,
-                                                        const TransferAnswered& message) {
+Result<void, TransferError> TransferReceiver::take_answer(const AskEntries& asked,
+                                                          const TransferAnswered& message) {
     const auto* answer = std::get_if<EntriesAre>(&message.answer);
     return answer != nullptr ? entries_.take(own_, asked, *answer) : other_kind();
 }
 
-TransferReceiver::Problem TransferReceiver::take_answer(const AskBlocks& asked,
-                                                        const TransferAnswered& message) {
+Result<void, TransferError> TransferReceiver::take_answer(const AskBlocks& asked,
+                                                          const TransferAnswered& message) {
     const auto* answer = std::get_if<BlocksAre>(&message.answer);
     return answer != nullptr ? entries_.take(asked, *answer) : other_kind();
 }
 
-TransferReceiver::Problem TransferReceiver::take_answer(const AskRest& asked,
-                                                        const TransferAnswered& message) {
+Result<void, TransferError> TransferReceiver::take_answer(const AskRest& asked,
+                                                          const TransferAnswered& message) {
     return rest_.take(asked, message.answer);
 }
 
-TransferReceiver::Problem TransferReceiver::begin(const SnapshotIs& is, const Position& position) {
+Result<void, TransferError> TransferReceiver::begin(const SnapshotIs& is,
+                                                    const Position& position) {
     const bool tree = is.version >= 1 && is.version < kInodeCeiling && is.tree.inodes >= 1 &&
                       is.tree.inodes <= is.version + 1;
     if (!tree) {
-        return TransferError{TransferProblem::kBadSnapshot};
+        return std::unexpected{TransferError{TransferProblem::kBadSnapshot}};
     }
-    if (const Problem problem = rest_.begin(is, position)) {
-        return problem;
+    if (auto begun = rest_.begin(is, position); !begun) {
+        return begun;
     }
     goal_ = TransferGoal{position, is.state, is.turn};
     limits_ = is.limits;
     comparison_.begin(own_, is.tree);
-    return std::nullopt;
+    return {};
 }
 
 bool TransferReceiver::done() const {

@@ -79,16 +79,20 @@ class TransferReceiver {
     [[nodiscard]] TransferProgress progress() const;
 
   private:
-    using Problem = std::optional<TransferError>;
-
     [[nodiscard]] std::optional<TransferQuestion> next();
-    [[nodiscard]] Problem take_answer(const TransferAnswered& message);
-    [[nodiscard]] Problem take_answer(const AskSnapshot& asked, const TransferAnswered& message);
-    [[nodiscard]] Problem take_answer(const AskRanges& asked, const TransferAnswered& message);
-    [[nodiscard]] Problem take_answer(const AskEntries& asked, const TransferAnswered& message);
-    [[nodiscard]] Problem take_answer(const AskBlocks& asked, const TransferAnswered& message);
-    [[nodiscard]] Problem take_answer(const AskRest& asked, const TransferAnswered& message);
-    [[nodiscard]] Problem begin(const SnapshotIs& is, const Position& position);
+    [[nodiscard]] totem::Result<void, TransferError> take_answer(const TransferAnswered& message);
+    [[nodiscard]] totem::Result<void, TransferError> take_answer(const AskSnapshot& asked,
+                                                                 const TransferAnswered& message);
+    [[nodiscard]] totem::Result<void, TransferError> take_answer(const AskRanges& asked,
+                                                                 const TransferAnswered& message);
+    [[nodiscard]] totem::Result<void, TransferError> take_answer(const AskEntries& asked,
+                                                                 const TransferAnswered& message);
+    [[nodiscard]] totem::Result<void, TransferError> take_answer(const AskBlocks& asked,
+                                                                 const TransferAnswered& message);
+    [[nodiscard]] totem::Result<void, TransferError> take_answer(const AskRest& asked,
+                                                                 const TransferAnswered& message);
+    [[nodiscard]] totem::Result<void, TransferError> begin(const SnapshotIs& is,
+                                                           const Position& position);
 
     TransferId id_;
     NodeId donor_;

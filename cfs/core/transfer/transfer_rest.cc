@@ -21,17 +21,18 @@ bool follows(const PartPiece& piece, const Part& last) {
 
 }  // namespace
 
-RestCollector::Problem RestCollector::begin(const SnapshotIs& is, const Position& position) {
+totem::Result<void, TransferError> RestCollector::begin(const SnapshotIs& is,
+                                                        const Position& position) {
     const bool history = is.records < kHistoryMin + kHistoryStep && is.records <= position.index &&
                          (is.records == 0) == (position.index == 0);
     const bool floors = is.floors <= kLivesPerNode * kNodesRemembered;
     if (!history || !floors || is.parts > kPartsBytesMax) {
-        return error(TransferProblem::kBadSnapshot);
+        return std::unexpected{error(TransferProblem::kBadSnapshot)};
     }
     goal_ = is;
     position_ = position;
     borrow_own_records();
-    return std::nullopt;
+    return {};
 }
 
 void RestCollector::borrow_own_records() {
@@ -72,7 +73,8 @@ bool RestCollector::done() const noexcept {
            parts_.size() == goal_.parts;
 }
 
-RestCollector::Problem RestCollector::take(const AskRest& asked, const TransferAnswer& answer) {
+totem::Result<void, TransferError> RestCollector::take(const AskRest& asked,
+                                                       const TransferAnswer& answer) {
     asked_ = false;
     const auto* records = std::get_if<RecordsAre>(&answer);
     const auto* floors = std::get_if<FloorsAre>(&answer);
@@ -86,48 +88,48 @@ RestCollector::Problem RestCollector::take(const AskRest& asked, const TransferA
     if (asked.kind == RestKind::kParts && parts != nullptr) {
         return take(*parts);
     }
-    return error(TransferProblem::kOtherKind);
+    return std::unexpected{error(TransferProblem::kOtherKind)};
 }
 
-RestCollector::Problem RestCollector::take(const RecordsAre& answer) {
+totem::Result<void, TransferError> RestCollector::take(const RecordsAre& answer) {
     if (const auto common = std::exchange(common_, std::nullopt);
         common && (answer.records.empty() || answer.records.front() != *common)) {
         records_.clear();
-        return std::nullopt;
+        return {};
     }
     for (const Record& record : answer.records) {
         if (records_.size() == goal_.records ||
             (!records_.empty() && !follows(record, records_.back()))) {
-            return error(TransferProblem::kBadHistory);
+            return std::unexpected{error(TransferProblem::kBadHistory)};
         }
         records_.push_back(record);
     }
     if (records_.size() == goal_.records &&
         (records_.back().position != position_ || records_.back().state != goal_.state)) {
-        return error(TransferProblem::kBadHistory);
+        return std::unexpected{error(TransferProblem::kBadHistory)};
     }
-    return std::nullopt;
+    return {};
 }
 
-RestCollector::Problem RestCollector::take(const FloorsAre& answer) {
+totem::Result<void, TransferError> RestCollector::take(const FloorsAre& answer) {
     for (const Floor& floor : answer.floors) {
         if (floors_.size() == goal_.floors ||
             (!floors_.empty() && std::tie(floors_.back().node, floors_.back().life) >=
                                      std::tie(floor.node, floor.life))) {
-            return error(TransferProblem::kBadHistory);
+            return std::unexpected{error(TransferProblem::kBadHistory)};
         }
         floors_.push_back(floor);
     }
-    return std::nullopt;
+    return {};
 }
 
-RestCollector::Problem RestCollector::take(const PartsAre& answer) {
+totem::Result<void, TransferError> RestCollector::take(const PartsAre& answer) {
     for (const PartPiece& piece : answer.pieces) {
         if (!take(piece)) {
-            return error(TransferProblem::kBadParts);
+            return std::unexpected{error(TransferProblem::kBadParts)};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 bool RestCollector::take(const PartPiece& piece) {

@@ -9,21 +9,22 @@
 #include "cfs/core/transfer/transfer_codec.h"
 #include "cfs/core/transfer/transfer_error.h"
 #include "cfs/core/tree/image.h"
+#include "totem/core/result.h"
 
 namespace cfs {
 
 class RestCollector {
   public:
-    using Problem = std::optional<TransferError>;
-
     explicit RestCollector(std::vector<Record> own) : own_(std::move(own)) {}
 
     // A problem if no state can have that much.
-    [[nodiscard]] Problem begin(const SnapshotIs& is, const Position& position);
+    [[nodiscard]] totem::Result<void, TransferError> begin(const SnapshotIs& is,
+                                                           const Position& position);
 
     [[nodiscard]] std::optional<AskRest> next();
     // Of the kind that was asked for, or it is a problem.
-    [[nodiscard]] Problem take(const AskRest& asked, const TransferAnswer& answer);
+    [[nodiscard]] totem::Result<void, TransferError> take(const AskRest& asked,
+                                                          const TransferAnswer& answer);
     [[nodiscard]] bool done() const noexcept;
     // An estimate, for the history.
     [[nodiscard]] std::uint64_t missing_bytes() const noexcept;
@@ -32,9 +33,9 @@ class RestCollector {
 
   private:
     void borrow_own_records();
-    [[nodiscard]] Problem take(const RecordsAre& answer);
-    [[nodiscard]] Problem take(const FloorsAre& answer);
-    [[nodiscard]] Problem take(const PartsAre& answer);
+    [[nodiscard]] totem::Result<void, TransferError> take(const RecordsAre& answer);
+    [[nodiscard]] totem::Result<void, TransferError> take(const FloorsAre& answer);
+    [[nodiscard]] totem::Result<void, TransferError> take(const PartsAre& answer);
     [[nodiscard]] bool take(const PartPiece& piece);
 
     SnapshotIs goal_;

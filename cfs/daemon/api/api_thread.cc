@@ -145,12 +145,12 @@ class ApiThread::Loop {
                 text);
         };
         service_ = std::make_unique<api::Service>(options, backend_);
-        std::optional<std::string> problem;
-        if (!totem::host::gets_threads([&] { problem = service_->listen(); })) {
-            problem = "cannot start a thread for pve2";
+        totem::Result<void> listening;
+        if (!totem::host::gets_threads([&] { listening = service_->listen(); })) {
+            listening = std::unexpected{"cannot start a thread for pve2"};
         }
         const bool retried = std::exchange(listen_at_, std::nullopt).has_value();
-        if (!problem) {
+        if (listening) {
             if (!run_files_.show_running()) {
                 log(Severity::kInfo, "cannot write /run/pve-cluster.pid");
             }
@@ -159,7 +159,8 @@ class ApiThread::Loop {
         }
         service_.reset();
         if (!retried) {
-            log(Severity::kWarning, *problem + "; Proxmox's programs cannot use this cfsd");
+            log(Severity::kWarning,
+                listening.error() + "; Proxmox's programs cannot use this cfsd");
         }
         // A second cfsd, on another mount point, must not take over when the first one restarts.
         if (around_.line.mount.empty() || around_.line.mount_path() == "/etc/pve") {

@@ -150,18 +150,18 @@ using Gaps = std::map<std::string, StoredVersion>;  // by path
 
 // A list by time lacks two kinds of row. One is the file as it was found after unrecorded changes.
 // The other was fetched from another node, and has an mtime that a rename does not move.
-std::optional<StoreError> add_inexact(Database& database, const control::Request& request,
-                                      Gaps& gaps) {
+totem::Result<void, StoreError> add_inexact(Database& database, const control::Request& request,
+                                            Gaps& gaps) {
     const auto ids = database.inexact_ids(std::min(request.filter.since, kAfterAll));
     if (!ids) {
-        return ids.error();
+        return std::unexpected{ids.error()};
     }
     for (const std::uint64_t id : *ids) {
         const auto stored = database.at(id);
         const auto newest =
             stored && *stored ? database.before((*stored)->version.path, kAfterAll) : stored;
         if (!newest) {
-            return newest.error();
+            return std::unexpected{newest.error()};
         }
         if (!*newest || !is_within((*stored)->version.path, request.path)) {
             continue;
@@ -172,12 +172,12 @@ std::optional<StoreError> add_inexact(Database& database, const control::Request
             gaps.emplace(version.path, **stored);
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 // Files that were written while nothing was recorded.
-std::optional<StoreError> add_unrecorded(Database& database, const TreeView& tree,
-                                         const control::Request& request, Gaps& gaps) {
+totem::Result<void, StoreError> add_unrecorded(Database& database, const TreeView& tree,
+                                               const control::Request& request, Gaps& gaps) {
     std::vector<std::string> paths;
     tree.visit_entries(kRootInode, [&](const EntryRef& entry) {
         if (entry->mtime >= request.filter.since && !entry->is_directory()) {
@@ -191,23 +191,23 @@ std::optional<StoreError> add_unrecorded(Database& database, const TreeView& tre
         }
         const auto current = unrecorded(database, tree, path);
         if (!current) {
-            return current.error();
+            return std::unexpected{current.error()};
         }
         if (*current) {
             gaps.emplace(path, **current);
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 // The offset counts the versions of earlier pages.
 Outcome list_gaps(Database& database, const TreeView& tree, const control::Request& request) {
     Gaps gaps;
-    auto failed = add_inexact(database, request, gaps);
-    failed = failed ? failed : add_unrecorded(database, tree, request, gaps);
+    auto added = add_inexact(database, request, gaps);
+    added = added ? add_unrecorded(database, tree, request, gaps) : added;
     const auto begins = database.begins(static_cast<std::uint64_t>(std::time(nullptr)));
-    if (failed || !begins) {
-        return std::unexpected{failed ? *failed : begins.error()};
+    if (!added || !begins) {
+        return std::unexpected{added ? begins.error() : added.error()};
     }
     control::Reply reply;
     control::HistoryPage page{.begins = *begins};

@@ -149,8 +149,8 @@ void HistoryThread::store_queued() {
         set_problem(totem::text("the disk of {} has less than {} MiB free", options_.path,
                                 options_.free_bytes_min >> 20U));
     } else if (database_) {
-        const auto failed = database_->store(changes, authors, now);
-        failed ? fail(*failed) : set_problem({});
+        const auto stored = database_->store(changes, authors, now);
+        stored ? set_problem({}) : fail(stored.error());
     }
     // Otherwise the process would keep the size that it had in the disk's longest stall.
     if (bytes > kBytesWorthReturning) {

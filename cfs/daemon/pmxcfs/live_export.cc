@@ -54,7 +54,7 @@ LiveExport::LiveExport(CommandLine line, const TreeView& tree, Alerts& alerts, L
 
 void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
     const bool intact = files_.stamp() == stamp_;
-    const bool due = last || now >= next_at_ || (!intact && !reported_);
+    const bool due = last || now >= next_at_ || (!intact && last_result_);
     if (!due || (fingerprint_.empty() && !files_.wants_export()) ||
         (started_empty_ && is_untouched(tree) && files_.has_config_db())) {
         return;
@@ -63,13 +63,13 @@ void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
         warn_of_deletion(now);
     }
     // First, because a large export may outlast the stop.
-    Problem problem = last && intact ? files_.record_stop(tree) : std::nullopt;
+    auto done = last && intact ? files_.record_stop(tree) : totem::Result<void>{};
     if (intact && (tree.summary().digest == compared_ || fingerprint_of(tree) == fingerprint_)) {
         compared_ = tree.summary().digest;
     } else {
-        problem = problem ? problem : refresh(now, tree);
+        done = done ? refresh(now, tree) : done;
         next_at_ = now + pause_after_export(tree);
-        if (!problem) {
+        if (done) {
             const totem::Instant affordable_at = charge_budget(now);
             // A backup job may copy the file at any time, so the pause lasts only while more than
             // half of the budget's savings are spent.
@@ -77,16 +77,16 @@ void LiveExport::poll(totem::Instant now, const TreeView& tree, bool last) {
             next_at_ = std::max(std::min(next_at_, half_saved_at), affordable_at);
         }
     }
-    report(last && !intact && !problem ? files_.record_stop(tree) : problem);
-    finished_ = last && !reported_;
+    report(last && !intact && done ? files_.record_stop(tree) : done);
+    finished_ = last && last_result_;
 }
 
 void LiveExport::end() {
     if (finished_ || !files_.read_record() || claimed_.exchange(true)) {
         return;
     }
-    if (const Problem problem = files_.record_unfinished_stop()) {
-        log_(Severity::kWarning, *problem);
+    if (const auto recorded = files_.record_unfinished_stop(); !recorded) {
+        log_(Severity::kWarning, recorded.error());
     }
 }
 
@@ -103,48 +103,50 @@ totem::Instant LiveExport::charge_budget(totem::Instant now) {
 }
 
 // The record accepts the old file and the new one until the rename is durable.
-LiveExport::Problem LiveExport::refresh(totem::Instant now, const TreeView& tree) {
+totem::Result<void> LiveExport::refresh(totem::Instant now, const TreeView& tree) {
     using Found = TakeoverFiles::Found;
     if (auto none = files_.read_record(); !none && files_.identify(none) == Found::kForeign) {
-        return "it has other files. Stop cfsd, and run cfsd --import-pmxcfs to take them, or cfsd "
-               "--ignore-pmxcfs to keep those of /etc/pve";
+        return std::unexpected{
+            "it has other files. Stop cfsd, and run cfsd --import-pmxcfs to take them, or cfsd "
+            "--ignore-pmxcfs to keep those of /etc/pve"};
     }
     files_.remove_drafts();
     std::error_code error;
     const auto directory = std::filesystem::path(files_.config_db()).parent_path();
     const std::uint64_t needed = export_bytes(tree) + kExportReserveBytes;
     if (std::filesystem::space(directory, error).available < needed) {
-        return totem::text("{} has less than {} MiB free", directory.string(), needed >> 20U);
+        return std::unexpected{
+            totem::text("{} has less than {} MiB free", directory.string(), needed >> 20U)};
     }
     DatabaseDraft draft(files_.config_db());
-    if (const auto failure = draft.write(tree, DatabaseDraft::Purpose::kExport)) {
-        return failure->text;
+    if (const auto written = draft.write(tree, DatabaseDraft::Purpose::kExport); !written) {
+        return std::unexpected{written.error().text};
     }
     TakeoverFiles exclusive(line_);
-    Problem problem = exclusive.lock();
+    auto done = exclusive.lock();
     auto record = files_.read_record();
     const Found found = files_.identify(record);
     if (found != Found::kKnown || record->event != "exported" || export_is_newer()) {
-        problem = problem ? problem : save_previous(now, found, tree);
+        done = done ? save_previous(now, found, tree) : done;
         record = {"exported", {}, {}, {}};
     }
     record->exported = hex_of(draft.digest());
-    problem = problem ? problem : files_.write_record(*record);
-    if (problem) {
-        return problem;
+    done = done ? files_.write_record(*record) : done;
+    if (!done) {
+        return done;
     }
     files_.remove_logs();
-    if (const auto failure = draft.publish(true)) {
-        return failure->text;
+    if (const auto published = draft.publish(true); !published) {
+        return std::unexpected{published.error().text};
     }
     started_empty_ = false;
     in_place_ = true;
     const std::string stamp = files_.stamp();
-    problem = files_.write_record({"exported", record->exported, stamp, {}});
-    stamp_ = problem ? "" : stamp;
+    done = files_.write_record({"exported", record->exported, stamp, {}});
+    stamp_ = done ? stamp : "";
     fingerprint_ = fingerprint_of(tree);
     compared_ = tree.summary().digest;
-    return problem;
+    return done;
 }
 
 // If cfs.db was lost or set back, the export of the last run may be the only copy of some files.
@@ -182,25 +184,25 @@ void LiveExport::warn_of_lost_files(totem::Instant now, const std::string& saved
                    now + std::chrono::hours(24));
 }
 
-LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles::Found found,
+totem::Result<void> LiveExport::save_previous(totem::Instant now, TakeoverFiles::Found found,
                                               const TreeView& tree) {
     using Found = TakeoverFiles::Found;
     std::string saved;
     if (claimed_.exchange(true)) {
-        return "cfsd is stopping";
+        return std::unexpected{"cfsd is stopping"};
     }
-    Problem problem = files_.move_away(files_.config_db(), saved);
+    auto done = files_.move_away(files_.config_db(), saved);
     claimed_ = false;
     in_place_ = files_.has_config_db();
-    if (problem || saved.empty()) {
-        return problem;
+    if (!done || saved.empty()) {
+        return done;
     }
     if (found != Found::kDamaged && found != Found::kForeign) {
         log_(Severity::kNotice, "the previous config.db is now " + saved);
         if (started_empty_) {
             warn_of_lost_files(now, saved, tree);
         }
-        return std::nullopt;
+        return {};
     }
     const std::string what = found == Found::kDamaged ? "damaged" : "replaced while cfsd ran";
     log_(Severity::kWarning, "config.db was " + what + ", and is now " + saved);
@@ -208,21 +210,21 @@ LiveExport::Problem LiveExport::save_previous(totem::Instant now, TakeoverFiles:
                     .detail = what,
                     .evidence = "That file is now " + saved + "."},
                    now + std::chrono::hours(1));
-    return std::nullopt;
+    return {};
 }
 
-void LiveExport::report(const Problem& problem) {
-    if (std::exchange(reported_, problem) == problem) {
+void LiveExport::report(const totem::Result<void>& done) {
+    if (std::exchange(last_result_, done) == done) {
         return;
     }
-    if (!problem) {
+    if (done) {
         log_(Severity::kNotice, files_.config_db() + " is up to date again");
         alerts_->clear(Alerts::Cause::kConfigDbStale);
         return;
     }
-    log_(Severity::kError, files_.config_db() + " is out of date: " + *problem);
+    log_(Severity::kError, files_.config_db() + " is out of date: " + done.error());
     alerts_->raise({.cause = Alerts::Cause::kConfigDbStale,
-                    .evidence = "cfsd cannot replace it: " + *problem + "."});
+                    .evidence = "cfsd cannot replace it: " + done.error() + "."});
 }
 
 }  // namespace cfs

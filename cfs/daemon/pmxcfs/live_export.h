@@ -12,6 +12,7 @@
 
 #include "cfs/daemon/alerts/alerts.h"
 #include "cfs/daemon/pmxcfs/takeover_files.h"
+#include "totem/core/result.h"
 #include "totem/process/log.h"
 
 namespace cfs {
@@ -30,16 +31,14 @@ class LiveExport {
     void end();
 
   private:
-    using Problem = TakeoverFiles::Problem;
-
-    [[nodiscard]] Problem refresh(totem::Instant now, const TreeView& tree);
-    [[nodiscard]] Problem save_previous(totem::Instant now, TakeoverFiles::Found found,
-                                        const TreeView& tree);
+    [[nodiscard]] totem::Result<void> refresh(totem::Instant now, const TreeView& tree);
+    [[nodiscard]] totem::Result<void> save_previous(totem::Instant now, TakeoverFiles::Found found,
+                                                    const TreeView& tree);
     [[nodiscard]] totem::Instant charge_budget(totem::Instant now);
     [[nodiscard]] bool export_is_newer() const;
     void warn_of_deletion(totem::Instant now);
     void warn_of_lost_files(totem::Instant now, const std::string& saved, const TreeView& tree);
-    void report(const Problem& problem);
+    void report(const totem::Result<void>& done);
 
     CommandLine line_;
     TakeoverFiles files_;
@@ -53,7 +52,7 @@ class LiveExport {
     Digest compared_;  // the last tree that was found to need no export
     totem::Instant next_at_{};
     totem::Instant paid_until_{};  // when the disk's budget has covered all exports so far
-    Problem reported_;
+    totem::Result<void> last_result_;
     std::atomic<bool> finished_{false};  // the last poll() has left a true export
     // Taken by save_previous() or by end(), so that config.db never looks deleted by moving away.
     std::atomic<bool> claimed_{false};

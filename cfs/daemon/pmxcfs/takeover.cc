@@ -21,7 +21,6 @@ namespace takeover {
 namespace {
 
 using Found = TakeoverFiles::Found;
-using Problem = TakeoverFiles::Problem;
 
 constexpr const char* kStopCfsd = "cfsd runs on this database: stop it first (systemctl stop cfsd)";
 
@@ -51,28 +50,28 @@ bool database_is_newer(const TakeoverFiles& files, const CommandLine& line, cons
 
 // From before the record is written until the database is in place, the staged file exists. So a
 // record without it means that the import is complete, and any other state can be started anew.
-Problem import(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
-    if (Problem problem = files.check_unused()) {
-        return problem;
+totem::Result<void> import(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
+    if (auto unused = files.check_unused(); !unused) {
+        return unused;
     }
     const std::string stamp = files.stamp();
     auto read = read_pmxcfs_database(files.config_db());
     if (!read) {
-        return read.error().text +
-               ". Nothing was imported. Repair it, replace it with another node's, or run cfsd "
-               "--ignore-pmxcfs to go on without its files";
+        return std::unexpected{
+            read.error().text +
+            ". Nothing was imported. Repair it, replace it with another node's, or run cfsd "
+            "--ignore-pmxcfs to go on without its files"};
     }
     const TreeView& tree = read->state.tree();
     const bool drops_changes = database_is_newer(files, line, tree);
     std::string moved_to;
-    Problem problem = files.has_database() ? std::nullopt : files.remove_record();
-    problem = problem ? problem : files.stage(read->state);
-    problem = problem ? problem : files.retire_database(moved_to);
-    problem = problem ? problem
-                      : files.write_record({"imported", hex_of(tree.summary().digest), stamp, {}});
-    problem = problem ? problem : files.install_staged();
-    if (problem) {
-        return "importing " + files.config_db() + " failed: " + *problem;
+    auto done = files.has_database() ? totem::Result<void>{} : files.remove_record();
+    done = done ? files.stage(read->state) : done;
+    done = done ? files.retire_database(moved_to) : done;
+    done = done ? files.write_record({"imported", hex_of(tree.summary().digest), stamp, {}}) : done;
+    done = done ? files.install_staged() : done;
+    if (!done) {
+        return std::unexpected{"importing " + files.config_db() + " failed: " + done.error()};
     }
     result.notices.push_back("imported " + files.config_db() + ": " + size_text(tree));
     if (!moved_to.empty()) {
@@ -87,7 +86,7 @@ Problem import(const TakeoverFiles& files, const CommandLine& line, Takeover& re
         result.warnings.emplace_back(
             "the limits were raised for these files: see /etc/pve/.limits");
     }
-    return std::nullopt;
+    return {};
 }
 
 std::string changed_text(const TakeoverFiles& files, const TakeoverRecord& record) {
@@ -178,18 +177,19 @@ Step first_step(const TakeoverFiles& files, const CommandLine& line, Takeover& r
     return record ? Step::kImport : Step::kWarn;
 }
 
-Problem reset(const TakeoverFiles& files, Takeover& result) {
-    Problem problem = files.retire_database(result.emptied_into);
-    if (!problem && !result.emptied_into.empty()) {
+totem::Result<void> reset(const TakeoverFiles& files, Takeover& result) {
+    auto done = files.retire_database(result.emptied_into);
+    if (done && !result.emptied_into.empty()) {
         result.warnings.push_back(files.config_db() +
                                   " was deleted, so this node starts without "
                                   "files. The previous database is now " +
                                   result.emptied_into);
     }
-    return problem;
+    return done;
 }
 
-Problem at_start(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
+totem::Result<void> at_start(const TakeoverFiles& files, const CommandLine& line,
+                             Takeover& result) {
     const Step step = first_step(files, line, result);
     if (step == Step::kImport) {
         return import(files, line, result);
@@ -206,15 +206,16 @@ Problem at_start(const TakeoverFiles& files, const CommandLine& line, Takeover& 
                                   line.backup_directory() +
                                   " at the first change. pvecm restore FILE reads it");
     }
-    return step == Step::kReset ? reset(files, result) : std::nullopt;
+    return step == Step::kReset ? reset(files, result) : totem::Result<void>{};
 }
 
-Problem import_on_request(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
+totem::Result<void> import_on_request(const TakeoverFiles& files, const CommandLine& line,
+                                      Takeover& result) {
     if (files.has_database()) {
         // A damaged database is moved away like any other.
         const auto store = SqliteStore::open({files.database(), line.backup_directory()});
         if (!store && store.error().kind == StoreErrorKind::kInUse) {
-            return kStopCfsd;
+            return std::unexpected{kStopCfsd};
         }
         if (store) {
             store_backlog(**store, line, result);
@@ -223,33 +224,34 @@ Problem import_on_request(const TakeoverFiles& files, const CommandLine& line, T
     return import(files, line, result);
 }
 
-Problem ignore(const TakeoverFiles& files, Takeover& result) {
+totem::Result<void> ignore(const TakeoverFiles& files, Takeover& result) {
     const std::string stamp = files.stamp();
     result.notices.push_back("cfsd will start without the files of " + files.config_db());
-    Problem problem = files.write_record({"ignored", digest_of_config_db(files), stamp, {}});
+    auto done = files.write_record({"ignored", digest_of_config_db(files), stamp, {}});
     files.remove_staged();
-    return problem;
+    return done;
 }
 
-Problem check_export_path(const TakeoverFiles& files, const std::string& path) {
+totem::Result<void> check_export_path(const TakeoverFiles& files, const std::string& path) {
     std::error_code error;
     if (!std::filesystem::exists(files.database(), error)) {
-        return files.database() + ": there is no such database";
+        return std::unexpected{files.database() + ": there is no such database"};
     }
     for (const std::string& each : {path, path + "-wal"}) {
         if (!files.is_config_db(path) && std::filesystem::exists(each, error)) {
-            return each + " exists: name a new file, or " + files.config_db() + " to replace that";
+            return std::unexpected{each + " exists: name a new file, or " + files.config_db() +
+                                   " to replace that"};
         }
     }
-    return std::nullopt;
+    return {};
 }
 
 // The record accepts the export before it appears, so cfsd can start after any interruption.
-Problem publish_export(const TakeoverFiles& files, const std::string& path, const TreeView& tree,
-                       Takeover& result) {
+totem::Result<void> publish_export(const TakeoverFiles& files, const std::string& path,
+                                   const TreeView& tree, Takeover& result) {
     DatabaseDraft draft(path);
-    if (const auto failure = draft.write(tree, DatabaseDraft::Purpose::kExport)) {
-        return failure->text;
+    if (const auto written = draft.write(tree, DatabaseDraft::Purpose::kExport); !written) {
+        return std::unexpected{written.error().text};
     }
     const bool in_place = files.is_config_db(path);
     auto record = files.read_record();
@@ -263,44 +265,46 @@ Problem publish_export(const TakeoverFiles& files, const std::string& path, cons
     }
     record->exported = hex_of(draft.digest());
     std::string moved_to;
-    Problem problem = files.write_record(*record);
-    problem = problem || !in_place ? problem : files.move_away(files.config_db(), moved_to);
-    if (problem) {
-        return problem;
+    auto done = files.write_record(*record);
+    done = done && in_place ? files.move_away(files.config_db(), moved_to) : done;
+    if (!done) {
+        return done;
     }
-    if (const auto failure = draft.publish(false)) {
-        return failure->text;
+    if (const auto published = draft.publish(false); !published) {
+        return std::unexpected{published.error().text};
     }
     result.notices.push_back("exported to " + path + ": " + size_text(tree));
     if (!moved_to.empty()) {
         result.notices.push_back("the previous config.db is now " + moved_to);
     }
     return in_place ? files.write_record({"exported", record->exported, files.stamp(), {}})
-                    : std::nullopt;
+                    : totem::Result<void>{};
 }
 
-Problem export_to(const TakeoverFiles& files, const CommandLine& line, Takeover& result) {
-    if (Problem problem = check_export_path(files, line.export_pmxcfs)) {
-        return problem;
+totem::Result<void> export_to(const TakeoverFiles& files, const CommandLine& line,
+                              Takeover& result) {
+    if (auto checked = check_export_path(files, line.export_pmxcfs); !checked) {
+        return checked;
     }
     auto store = SqliteStore::open({files.database(), line.backup_directory()});
     if (!store) {
-        return store.error().kind == StoreErrorKind::kInUse ? kStopCfsd : store.error().text;
+        return std::unexpected{store.error().kind == StoreErrorKind::kInUse ? kStopCfsd
+                                                                            : store.error().text};
     }
     // If pmxcfs has run since, its files are newer than those that would replace them.
     if (auto record = files.read_record(); record && files.is_config_db(line.export_pmxcfs) &&
                                            files.identify(record) == Found::kForeign) {
-        return "nothing was exported: " + changed_text(files, *record) +
-               ", and lets an export replace it";
+        return std::unexpected{"nothing was exported: " + changed_text(files, *record) +
+                               ", and lets an export replace it"};
     }
     const auto loaded = load_whole(**store);
     if (!loaded) {
-        return loaded.error().text;
+        return std::unexpected{loaded.error().text};
     }
     if (MarkFile(files.database()).shows_loss(loaded->promise, loaded->state.position())) {
-        return files.database() +
-               " has lost changes: let cfsd fetch them from the other nodes, "
-               "or run cfsd --accept-older";
+        return std::unexpected{files.database() +
+                               " has lost changes: let cfsd fetch them from the other nodes, "
+                               "or run cfsd --accept-older"};
     }
     result.warnings = pmxcfs_objections(loaded->state.tree(), host_access_rules(line));
     if (const auto saved = (*store)->asides(); saved && !saved->empty()) {
@@ -309,20 +313,20 @@ Problem export_to(const TakeoverFiles& files, const CommandLine& line, Takeover&
     return publish_export(files, line.export_pmxcfs, loaded->state.tree(), result);
 }
 
-Problem perform(const CommandLine& line, Takeover& result) {
+totem::Result<void> perform(const CommandLine& line, Takeover& result) {
     TakeoverFiles files(line);
     const bool exporting = !line.export_pmxcfs.empty();
     if (!exporting && !files.has_config_db()) {
-        return files.config_db() + ": there is no such database";
+        return std::unexpected{files.config_db() + ": there is no such database"};
     }
-    Problem problem = files.lock();
-    if (!problem && (!exporting || files.is_config_db(line.export_pmxcfs))) {
-        problem = files.exclude_pmxcfs(result.lock);
-        problem = problem ? problem : files.check_unused();
-        problem = problem ? problem : files.forget_stop();
+    auto done = files.lock();
+    if (done && (!exporting || files.is_config_db(line.export_pmxcfs))) {
+        done = files.exclude_pmxcfs(result.lock);
+        done = done ? files.check_unused() : done;
+        done = done ? files.forget_stop() : done;
     }
-    if (problem) {
-        return problem;
+    if (!done) {
+        return done;
     }
     if (exporting) {
         return export_to(files, line, result);
@@ -337,11 +341,11 @@ Takeover take_over(const CommandLine& line) {
     Takeover result;
     TakeoverFiles files(line);
     if (files.has_config_db() || files.read_record() || !files.recorded_stop().empty()) {
-        TakeoverFiles::Problem problem = files.lock();
-        problem = problem ? problem : files.exclude_pmxcfs(result.lock);
-        problem = problem ? problem : takeover::at_start(files, line, result);
-        problem = problem ? problem : files.forget_stop();
-        result.refusal = problem.value_or("");
+        auto done = files.lock();
+        done = done ? files.exclude_pmxcfs(result.lock) : done;
+        done = done ? takeover::at_start(files, line, result) : done;
+        done = done ? files.forget_stop() : done;
+        result.refusal = done.error_or("");
     }
     return result;
 }
@@ -357,8 +361,8 @@ std::string takeover_refusal(const CommandLine& line) {
 
 int run_pmxcfs_option(const CommandLine& line, std::ostream& out, std::ostream& err) {
     Takeover result;
-    if (const auto problem = takeover::perform(line, result)) {
-        err << "cfsd: " << *problem << '\n';
+    if (const auto done = takeover::perform(line, result); !done) {
+        err << "cfsd: " << done.error() << '\n';
         return 1;
     }
     for (const std::string& text : result.notices) {

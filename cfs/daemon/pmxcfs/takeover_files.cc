@@ -34,8 +34,8 @@ bool path_exists(const std::string& path) {
     return ::lstat(path.c_str(), &info) == 0;
 }
 
-TakeoverFiles::Problem unless(bool done, const std::string& path, std::string_view what) {
-    return done ? std::nullopt : std::optional(sqlite::system_error(path, what).text);
+totem::Result<void> unless(bool done, const std::string& path, std::string_view what) {
+    return done ? totem::Result<void>{} : std::unexpected{sqlite::system_error(path, what).text};
 }
 
 // A missing file is no failure.
@@ -45,7 +45,7 @@ bool move_durably(const std::string& from, const std::string& to) {
             totem::host::sync_directory_of(from));
 }
 
-TakeoverFiles::Problem unlink_durably(const std::string& path) {
+totem::Result<void> unlink_durably(const std::string& path) {
     return unless(
         !path_exists(path) || (::unlink(path.c_str()) == 0 && totem::host::sync_directory_of(path)),
         path, "cannot be removed");
@@ -168,32 +168,32 @@ TakeoverFiles::Found TakeoverFiles::identify(std::optional<TakeoverRecord>& reco
 
 bool TakeoverFiles::has_staged() const { return path_exists(staged_); }
 
-TakeoverFiles::Problem TakeoverFiles::lock() {
+totem::Result<void> TakeoverFiles::lock() {
     lock_ = FileDescriptor(::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
     return unless(lock_.valid() && ::flock(lock_.get(), LOCK_EX) == 0, directory_,
                   "cannot be locked");
 }
 
-TakeoverFiles::Problem TakeoverFiles::exclude_pmxcfs(FileDescriptor& held) const {
+totem::Result<void> TakeoverFiles::exclude_pmxcfs(FileDescriptor& held) const {
     constexpr int kFlags = O_RDONLY | O_CLOEXEC | O_NONBLOCK;
     held = FileDescriptor(::open((directory_ + "/.pmxcfs.lockfile").c_str(), kFlags));
     if (held.valid() && ::flock(held.get(), LOCK_SH | LOCK_NB) != 0) {
-        return "pmxcfs is running and holds " + config_db_ +
-               ": stop it on all nodes first (systemctl stop pve-cluster)";
+        return std::unexpected{"pmxcfs is running and holds " + config_db_ +
+                               ": stop it on all nodes first (systemctl stop pve-cluster)"};
     }
-    return std::nullopt;
+    return {};
 }
 
-TakeoverFiles::Problem TakeoverFiles::check_unused() const {
+totem::Result<void> TakeoverFiles::check_unused() const {
     const FileDescriptor file(::open(config_db_.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     struct flock holder {};
     // With a write-ahead log, which pmxcfs uses, a writer's lock looks like a reader's.
     holder.l_type = path_exists(config_db_ + "-wal") ? F_WRLCK : F_RDLCK;
     if (file.valid() && ::fcntl(file.get(), F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK) {
-        return totem::text("process {}, pmxcfs or sqlite3, holds {}: stop it first", holder.l_pid,
-                           config_db_);
+        return std::unexpected{totem::text("process {}, pmxcfs or sqlite3, holds {}: stop it first",
+                                           holder.l_pid, config_db_)};
     }
-    return std::nullopt;
+    return {};
 }
 
 std::string TakeoverFiles::stamp() const {
@@ -221,7 +221,7 @@ std::optional<TakeoverRecord> TakeoverFiles::read_record() const {
     return TakeoverRecord{field("event"), field("digest"), field("stamp"), field("exported")};
 }
 
-TakeoverFiles::Problem TakeoverFiles::write_record(const TakeoverRecord& record) const {
+totem::Result<void> TakeoverFiles::write_record(const TakeoverRecord& record) const {
     const std::string text =
         "# What cfsd has seen of config.db, so that it imports it only once. See cfsd(8).\nevent=" +
         record.event + "\ndigest=" + record.digest + "\nstamp=" + record.stamp +
@@ -230,9 +230,9 @@ TakeoverFiles::Problem TakeoverFiles::write_record(const TakeoverRecord& record)
     return unless(errno == 0, record_, "cannot be written");
 }
 
-TakeoverFiles::Problem TakeoverFiles::remove_record() const { return unlink_durably(record_); }
+totem::Result<void> TakeoverFiles::remove_record() const { return unlink_durably(record_); }
 
-TakeoverFiles::Problem TakeoverFiles::record_stop(const TreeView& tree) const {
+totem::Result<void> TakeoverFiles::record_stop(const TreeView& tree) const {
     errno = totem::host::replace_durably(stop_, stored_fingerprint_of(tree), {.mode = 0600})
                 .error_or(0);
     return unless(errno == 0, stop_, "cannot be written");
@@ -243,13 +243,13 @@ std::string TakeoverFiles::recorded_stop() const {
     return text ? *text : "";
 }
 
-TakeoverFiles::Problem TakeoverFiles::record_unfinished_stop() const {
+totem::Result<void> TakeoverFiles::record_unfinished_stop() const {
     std::ofstream file(unfinished_);
     file << identity_of(record_) << identity_of(config_db_) << std::flush;
     return unless(file.good(), unfinished_, "cannot be written");
 }
 
-TakeoverFiles::Problem TakeoverFiles::store_unfinished_stop() const {
+totem::Result<void> TakeoverFiles::store_unfinished_stop() const {
     const auto text = totem::process::read_file(unfinished_);
     errno =
         text ? totem::host::replace_durably(stored_unfinished_, *text, {.mode = 0600}).error_or(0)
@@ -265,35 +265,35 @@ AfterStop TakeoverFiles::after_unfinished_stop() const {
 }
 
 // The directory is synced before the database or the record changes.
-TakeoverFiles::Problem TakeoverFiles::forget_stop() const {
+totem::Result<void> TakeoverFiles::forget_stop() const {
     for (const std::string& path : {stop_, unfinished_, stored_unfinished_}) {
         if (path_exists(path) && ::unlink(path.c_str()) != 0) {
             return unless(false, path, "cannot be removed");
         }
     }
-    return std::nullopt;
+    return {};
 }
 
-TakeoverFiles::Problem TakeoverFiles::stage(State& imported) const {
+totem::Result<void> TakeoverFiles::stage(State& imported) const {
     remove_staged();
-    Problem problem;
+    totem::Result<void> done;
     if (auto store = SqliteStore::open({staged_, backups_}); !store) {
-        problem = store.error().text;
+        done = std::unexpected{store.error().text};
     } else if (const auto committed = (*store)->commit(imported.take_batch()); !committed) {
-        problem = committed.error().text;
+        done = std::unexpected{committed.error().text};
     }
     // Closing has moved the log into the database, unless the disk refused.
-    if (!problem && path_exists(staged_ + "-wal")) {
-        problem = staged_ + ": cannot be written: is the disk full?";
+    if (done && path_exists(staged_ + "-wal")) {
+        done = std::unexpected{staged_ + ": cannot be written: is the disk full?"};
     }
-    problem = problem ? problem : unless(sqlite::sync_file(staged_), staged_, "cannot be synced");
-    if (problem) {
+    done = done ? unless(sqlite::sync_file(staged_), staged_, "cannot be synced") : done;
+    if (!done) {
         remove_staged();
     }
-    return problem;
+    return done;
 }
 
-TakeoverFiles::Problem TakeoverFiles::install_staged() const {
+totem::Result<void> TakeoverFiles::install_staged() const {
     return unless(std::rename(staged_.c_str(), database_.c_str()) == 0 &&
                       totem::host::sync_directory_of(database_),
                   database_, "cannot be put in place");
@@ -322,10 +322,9 @@ void TakeoverFiles::remove_logs() const {
 }
 
 // The database goes first. Without its log it would look whole, and lack the last changes.
-TakeoverFiles::Problem TakeoverFiles::move_away(const std::string& path,
-                                                std::string& moved_to) const {
+totem::Result<void> TakeoverFiles::move_away(const std::string& path, std::string& moved_to) const {
     if (!path_exists(path) && !path_exists(path + "-wal")) {
-        return std::nullopt;
+        return {};
     }
     moved_to =
         new_backup_path(backups_, std::filesystem::path(path).filename().string() + ".replaced");
@@ -336,9 +335,9 @@ TakeoverFiles::Problem TakeoverFiles::move_away(const std::string& path,
     return unless(moved, path, "cannot be moved to " + moved_to);
 }
 
-TakeoverFiles::Problem TakeoverFiles::retire_database(std::string& moved_to) const {
-    const Problem problem = unlink_durably(database_ + ".mark");
-    return problem ? problem : move_away(database_, moved_to);
+totem::Result<void> TakeoverFiles::retire_database(std::string& moved_to) const {
+    const auto removed = unlink_durably(database_ + ".mark");
+    return removed ? move_away(database_, moved_to) : removed;
 }
 
 }  // namespace cfs

@@ -9,6 +9,7 @@
 
 #include "cfs/core/tree/state.h"
 #include "cfs/daemon/options.h"
+#include "totem/core/result.h"
 #include "totem/net/file_descriptor.h"
 
 namespace cfs {
@@ -41,7 +42,6 @@ enum class AfterStop : std::uint8_t {
 
 class TakeoverFiles {
   public:
-    using Problem = std::optional<std::string>;  // a line for people
     enum class Found : std::uint8_t { kNothing, kKnown, kEmpty, kDamaged, kForeign };
 
     explicit TakeoverFiles(const CommandLine& line);
@@ -61,43 +61,44 @@ class TakeoverFiles {
     [[nodiscard]] bool has_staged() const;
 
     // Waits for other imports and exports, and excludes them for the life of this object.
-    [[nodiscard]] Problem lock();
+    [[nodiscard]] totem::Result<void> lock();
     // Fails if pmxcfs runs. No pmxcfs starts while `held` stays open.
-    [[nodiscard]] Problem exclude_pmxcfs(totem::net::FileDescriptor& held) const;
+    [[nodiscard]] totem::Result<void> exclude_pmxcfs(totem::net::FileDescriptor& held) const;
     // Fails if a process may be writing to config.db.
-    [[nodiscard]] Problem check_unused() const;
+    [[nodiscard]] totem::Result<void> check_unused() const;
 
     // Inode numbers, sizes and times of config.db and its log.
     [[nodiscard]] std::string stamp() const;
     // A record that cannot be read has empty fields.
     [[nodiscard]] std::optional<TakeoverRecord> read_record() const;
-    [[nodiscard]] Problem write_record(const TakeoverRecord& record) const;
-    [[nodiscard]] Problem remove_record() const;
+    [[nodiscard]] totem::Result<void> write_record(const TakeoverRecord& record) const;
+    [[nodiscard]] totem::Result<void> remove_record() const;
     // cfsd stops with this tree, and leaves its own export. That is a file of its own, so that the
     // next start can remove it on a full disk.
-    [[nodiscard]] Problem record_stop(const TreeView& tree) const;
+    [[nodiscard]] totem::Result<void> record_stop(const TreeView& tree) const;
     // The stored fingerprint of that tree; empty if no stop is recorded.
     [[nodiscard]] std::string recorded_stop() const;
     // cfsd stops without having updated config.db, perhaps because the disk stalls. So this goes
     // to /run: how config.db and the record look now.
-    [[nodiscard]] Problem record_unfinished_stop() const;
+    [[nodiscard]] totem::Result<void> record_unfinished_stop() const;
     // Copies that to the disk, before /run is lost.
-    [[nodiscard]] Problem store_unfinished_stop() const;
+    [[nodiscard]] totem::Result<void> store_unfinished_stop() const;
     [[nodiscard]] AfterStop after_unfinished_stop() const;
     // Either kind of stop.
-    [[nodiscard]] Problem forget_stop() const;
+    [[nodiscard]] totem::Result<void> forget_stop() const;
 
-    [[nodiscard]] Problem stage(State& imported) const;
-    [[nodiscard]] Problem install_staged() const;
+    [[nodiscard]] totem::Result<void> stage(State& imported) const;
+    [[nodiscard]] totem::Result<void> install_staged() const;
     void remove_staged() const;
     // Those of interrupted exports.
     void remove_drafts() const;
     // SQLite would apply the logs of config.db to its successor.
     void remove_logs() const;
     // Moves a database and its log into the backup directory. `moved_to` stays empty without one.
-    [[nodiscard]] Problem move_away(const std::string& path, std::string& moved_to) const;
+    [[nodiscard]] totem::Result<void> move_away(const std::string& path,
+                                                std::string& moved_to) const;
     // The same for cfs.db, which is not to count as lost then.
-    [[nodiscard]] Problem retire_database(std::string& moved_to) const;
+    [[nodiscard]] totem::Result<void> retire_database(std::string& moved_to) const;
 
   private:
     std::string database_;

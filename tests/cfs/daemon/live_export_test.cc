@@ -233,12 +233,12 @@ class StalledStop : public TakingOver {
     void export_late(const TreeView& tree) const {
         const TakeoverFiles files(line());
         DatabaseDraft draft(files.config_db());
-        ASSERT_FALSE(draft.write(tree, DatabaseDraft::Purpose::kExport));
+        ASSERT_TRUE(draft.write(tree, DatabaseDraft::Purpose::kExport));
         TakeoverRecord record = files.read_record().value_or(TakeoverRecord{});
         record.exported = hex_of(draft.digest());
-        ASSERT_FALSE(files.write_record(record));
-        ASSERT_FALSE(files.record_unfinished_stop());
-        ASSERT_FALSE(draft.publish(true));
+        ASSERT_TRUE(files.write_record(record));
+        ASSERT_TRUE(files.record_unfinished_stop());
+        ASSERT_TRUE(draft.publish(true));
     }
     [[nodiscard]] bool backup_has_the_backlog() const {
         return std::any_of(fs::directory_iterator(path("backup")), {}, [&](const auto& file) {

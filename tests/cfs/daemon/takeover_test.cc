@@ -216,9 +216,9 @@ TEST_F(TakingOver, ABackupIsOfOneInstantAndHasAChecksum) {
     const auto fetched = decode_tree_stream(bytes);
     ASSERT_TRUE(fetched);
     DatabaseDraft draft(path("config.db"));
-    ASSERT_FALSE(draft.write(fetched->tree(), DatabaseDraft::Purpose::kBackup));
-    EXPECT_TRUE(draft.publish(false)) << "the file exists";
-    ASSERT_FALSE(draft.publish(true));
+    ASSERT_TRUE(draft.write(fetched->tree(), DatabaseDraft::Purpose::kBackup));
+    EXPECT_FALSE(draft.publish(false)) << "the file exists";
+    ASSERT_TRUE(draft.publish(true));
     const auto backup = read_pmxcfs_database(path("config.db"));
     EXPECT_TRUE(listing_of(backup->state.tree()) == before);
     EXPECT_FALSE(backup->checksum_failed);

@@ -25,8 +25,8 @@ int main(int argc, char** argv) {
     options.path = argv[1];
     options.started = static_cast<std::uint64_t>(std::time(nullptr));
     cfs::Mount mount(files, options);
-    if (const auto problem = mount.start()) {
-        std::fprintf(stderr, "%s\n", problem->c_str());
+    if (const auto started = mount.start(); !started) {
+        std::fprintf(stderr, "%s\n", started.error().c_str());
         return 1;
     }
     files.attach(&mount);

@@ -77,7 +77,7 @@ TEST(MountPoint, AsInProcMounts) {
     const std::string point = new_directory();
     FakeFiles files;
     Mount mount(files, at_point(point + "/"));
-    ASSERT_FALSE(mount.start());
+    ASSERT_TRUE(mount.start());
     std::ifstream in("/proc/self/mounts");
     std::string found;
     for (std::string line; std::getline(in, line);) {
@@ -96,7 +96,7 @@ TEST(MountPoint, IsMadeWhenMissing) {
     FakeFiles files;
     {
         Mount mount(files, at_point(above + "/with blank"));
-        ASSERT_FALSE(mount.start());
+        ASSERT_TRUE(mount.start());
         EXPECT_EQ(mounted_type(above + "/with blank"), "fuse");
     }
     EXPECT_FALSE(mounted_type(above + "/with blank"));
@@ -107,7 +107,7 @@ TEST(MountPoint, WhatIsNotEmptyIsRefused) {
     const std::string point = new_directory();
     std::ofstream(point + "/file") << "x";
     FakeFiles files;
-    EXPECT_EQ(Mount(files, at_point(point)).start(),
+    EXPECT_EQ(Mount(files, at_point(point)).start().error_or(""),
               point +
                   ": the mount point is not empty: move away what was written there while "
                   "nothing was mounted");
@@ -117,13 +117,13 @@ TEST(MountPoint, WhatIsNotEmptyIsRefused) {
 
 TEST(MountPoint, WhatIsNoDirectoryIsRefused) {
     FakeFiles files;
-    EXPECT_EQ(Mount(files, at_point("relative")).start(),
+    EXPECT_EQ(Mount(files, at_point("relative")).start().error_or(""),
               "relative: the mount point must be an absolute path");
     const std::string above = new_directory();
     std::ofstream(above + "/file") << "x";
-    EXPECT_TRUE(Mount(files, at_point(above + "/file")).start());
+    EXPECT_FALSE(Mount(files, at_point(above + "/file")).start());
     EXPECT_EQ(::symlink(".", (above + "/link").c_str()), 0);
-    EXPECT_EQ(Mount(files, at_point(above + "/link")).start(),
+    EXPECT_EQ(Mount(files, at_point(above + "/link")).start().error_or(""),
               above + "/link: the mount point is a symbolic link");
     std::filesystem::remove_all(above);
 }
@@ -138,8 +138,8 @@ TEST(MountPoint, WhatADeadDaemonLeftIsTakenAway) {
     // At once: the kernel may still know attributes of the root (this was once taken for life).
     FakeFiles files;
     Mount mount(files, at_point(point));
-    const auto problem = mount.start();
-    ASSERT_FALSE(problem) << *problem;
+    const auto started = mount.start();
+    ASSERT_TRUE(started) << started.error();
     files.attach(&mount);
     EXPECT_EQ(put(point + "/g", "y"), 0);
     EXPECT_EQ(get(point + "/g"), "y");
@@ -155,14 +155,15 @@ TEST(MountPoint, WhatIsAliveOrDoesNotAnswerStays) {
     FakeFiles files;
     {
         Mount mount(files, at_point(point));
-        EXPECT_EQ(mount.start(), point + ": there is a filesystem of type fuse mounted on it");
+        EXPECT_EQ(mount.start().error_or(""),
+                  point + ": there is a filesystem of type fuse mounted on it");
     }
     other.stop();
     {
         MountOptions options = at_point(point);
         options.rules.patience = std::chrono::milliseconds(100);
         EXPECT_EQ(
-            Mount(files, options).start(),
+            Mount(files, options).start().error_or(""),
             point + ": there is a filesystem of type fuse mounted on it that does not answer");
     }
     other.go_on();
@@ -170,7 +171,7 @@ TEST(MountPoint, WhatIsAliveOrDoesNotAnswerStays) {
     other.end(SIGKILL);
     ASSERT_EQ(::umount2(point.c_str(), MNT_DETACH), 0);
     ASSERT_EQ(::mount("tmpfs", point.c_str(), "tmpfs", 0, nullptr), 0);
-    EXPECT_EQ(Mount(files, at_point(point)).start(),
+    EXPECT_EQ(Mount(files, at_point(point)).start().error_or(""),
               point + ": there is a filesystem of type tmpfs mounted on it");
     ::umount2(point.c_str(), MNT_DETACH);
     ::rmdir(point.c_str());
@@ -180,7 +181,7 @@ TEST(MountPoint, EndsThoughItIsInUse) {
     const std::string point = new_directory();
     FakeFiles files;
     Mount mount(files, at_point(point));
-    ASSERT_FALSE(mount.start());
+    ASSERT_TRUE(mount.start());
     files.attach(&mount);
     ASSERT_EQ(put(point + "/f", "x"), 0);
     const Open file(point + "/f", O_RDWR);
@@ -202,7 +203,7 @@ TEST(MountPoint, TellsWhenSomebodyUnmountsIt) {
     MountOptions options = at_point(point);
     options.on_ended = [&ended] { ended.set_value(); };
     Mount mount(files, options);
-    ASSERT_FALSE(mount.start());
+    ASSERT_TRUE(mount.start());
     ASSERT_EQ(::umount2(point.c_str(), 0), 0);
     EXPECT_EQ(ended.get_future().wait_for(std::chrono::seconds(10)), std::future_status::ready);
     mount.stop();

@@ -140,8 +140,8 @@ void Mounted::SetUp() {
         failures_.emplace_back(path, error);
     };
     mount = std::make_unique<Mount>(files, options);
-    const auto problem = mount->start();
-    ASSERT_FALSE(problem) << *problem;
+    const auto started = mount->start();
+    ASSERT_TRUE(started) << started.error();
     files.attach(mount.get());
 }
 

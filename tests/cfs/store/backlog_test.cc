@@ -399,7 +399,7 @@ TEST_F(BacklogTest, AFileOfFormat1IsStored) {
     fs::copy_file(fixture / "cfs.db", database, fs::copy_options::overwrite_existing);
     fs::copy_file(fixture / "cfsd.backlog", file.path());
     start();
-    EXPECT_FALSE(file.flush(opened.replay, *store));
+    EXPECT_TRUE(file.flush(opened.replay, *store));
     EXPECT_TRUE(disk_has_all());
     EXPECT_EQ(files.text("nodes/node1/qemu-server/100.conf"), "late");
     EXPECT_EQ(files.text("moved"), "x\n" + std::string(39998, '\0'));

@@ -20,7 +20,7 @@ class Repairing : public ::testing::Test {
     void SetUp() override {
         ASSERT_NE(::mkdtemp(top.data()), nullptr);
         fs::create_directory(top + "/data");
-        ASSERT_FALSE(open());
+        ASSERT_TRUE(open());
     }
     void TearDown() override {
         store.reset();
@@ -28,7 +28,7 @@ class Repairing : public ::testing::Test {
     }
     std::string path(const char* suffix = "") const { return top + "/data/cfs.db" + suffix; }
     [[nodiscard]] SqliteOptions options() const { return {path(), top + "/backup"}; }
-    std::optional<StoreError> open(bool in_cluster = true) {
+    totem::Result<void, StoreError> open(bool in_cluster = true) {
         store.reset();
         store.emplace(options(), [this](const StoreEvent& event) {
             repairs += event.kind == StoreEvent::Kind::kRepaired ? 1 : 0;
@@ -75,7 +75,7 @@ class Repairing : public ::testing::Test {
         store.reset();
         fs::remove_all(top + "/data");
         fs::copy("tests/data/" + name, top + "/data");
-        ASSERT_FALSE(open());
+        ASSERT_TRUE(open());
     }
 
     std::string top = "/dev/shm/cfs_repair_XXXXXX";  // syncs cost nothing there
@@ -98,7 +98,7 @@ TEST_F(Repairing, AWholeDatabaseIsLeftAlone) {
         write(round);
         store->check(round % 3 == 0);
         round % 2 == 0 ? kill() : store.reset();
-        ASSERT_FALSE(open());
+        ASSERT_TRUE(open());
         ASSERT_TRUE(whole());
     }
     EXPECT_EQ(said, "");
@@ -114,7 +114,7 @@ TEST_F(Repairing, FewCommitsGrowTheLog) {
     }
     EXPECT_LT(grown, 50);
     kill();
-    ASSERT_FALSE(open());
+    ASSERT_TRUE(open());
     EXPECT_TRUE(whole());
     EXPECT_EQ(said, "");
 }
@@ -134,7 +134,7 @@ TEST_F(Repairing, NoCommitEndsInADeletedOrTruncatedFile) {
         write(1);
     }
     kill();
-    ASSERT_FALSE(open());
+    ASSERT_TRUE(open());
     EXPECT_TRUE(whole());
     EXPECT_EQ(repairs, 5);
 }
@@ -147,7 +147,7 @@ TEST_F(Repairing, TheScrubFindsEveryFlipThatMatters) {
         flip(file, random.below(round % 5 == 0 ? 800 : 8 * fs::file_size(file)));
         store->check(true);
         kill();
-        ASSERT_FALSE(open());
+        ASSERT_TRUE(open());
         ASSERT_TRUE(whole()) << round << ": " << said;
     }
     EXPECT_GT(repairs, 100);
@@ -155,7 +155,7 @@ TEST_F(Repairing, TheScrubFindsEveryFlipThatMatters) {
 
 TEST_F(Repairing, AStartFindsEveryFlipThatMatters) {
     write(4);
-    ASSERT_FALSE(open());
+    ASSERT_TRUE(open());
     write(3);
     kill();
     fs::copy(top + "/data", top + "/good");
@@ -166,8 +166,8 @@ TEST_F(Repairing, AStartFindsEveryFlipThatMatters) {
         fs::copy(top + "/good", top + "/data");
         const std::string file = path(round % 4 == 0 ? "-wal" : "");
         flip(file, random.below(round % 5 == 0 ? 800 : 8 * fs::file_size(file)));
-        const auto failed = open();
-        ASSERT_FALSE(failed) << failed->text;
+        const auto opened = open();
+        ASSERT_TRUE(opened) << opened.error().text;
         ASSERT_TRUE(whole() || lost_position(promise) == replica.state.position()) << round;
     }
     EXPECT_GT(repairs, 200);
@@ -178,53 +178,53 @@ TEST_F(Repairing, ABadFrameInTheMiddleIsDamageEvenWithoutAMark) {
     kill();
     fs::remove(path(".mark"));
     flip(path("-wal"), 4 * fs::file_size(path("-wal")));
-    ASSERT_TRUE(open(false));
-    ASSERT_FALSE(open());
+    ASSERT_FALSE(open(false));
+    ASSERT_TRUE(open());
     EXPECT_NE(said.find("later transactions follow"), std::string::npos) << said;
     EXPECT_GT(lost_position(promise), replica.state.position());
     EXPECT_EQ(accept_older_state(options()).error().kind, StoreErrorKind::kInUse);
-    ASSERT_TRUE(open(false)) << "local mode would show an empty tree";
+    ASSERT_FALSE(open(false)) << "local mode would show an empty tree";
     ASSERT_TRUE(accept_older_state(options()));
-    ASSERT_FALSE(open());
+    ASSERT_TRUE(open());
     EXPECT_TRUE(found.tree().resolve("small2") && !found.tree().resolve("small19"));
 }
 
 TEST_F(Repairing, OutsideAClusterACopyMayBeRestoredOrTheDatabaseDeleted) {
     write(1);
-    ASSERT_FALSE(open(false));
+    ASSERT_TRUE(open(false));
     fs::copy(path(), top + "/copy");
     write(5);
     kill();
     fs::remove(path("-wal"));
-    ASSERT_FALSE(open(false));
+    ASSERT_TRUE(open(false));
     EXPECT_NE(said.find("is older than it was"), std::string::npos) << said;
     EXPECT_FALSE(lost_position(promise));
     replica.state = std::move(found);
     write(5);
     store.reset();
     fs::rename(top + "/copy", path());
-    ASSERT_FALSE(open(false));
+    ASSERT_TRUE(open(false));
     EXPECT_EQ(found.tree().summary().inodes, 2U);
     store.reset();
     fs::remove(path());
-    ASSERT_FALSE(open(false));
+    ASSERT_TRUE(open(false));
     EXPECT_EQ(found.position().index, 0U);
 }
 
 TEST_F(Repairing, AMemberKeepsAnOlderDatabaseAndRemembersTheLoss) {
     write(1);
-    ASSERT_FALSE(open());
+    ASSERT_TRUE(open());
     write(5);
     kill();
     fs::remove(path("-wal"));
     for (int start = 0; start < 2; ++start) {
-        ASSERT_FALSE(open());
+        ASSERT_TRUE(open());
         EXPECT_TRUE(found.tree().resolve("small0") && !found.tree().resolve("small4"));
         EXPECT_EQ(lost_position(promise), replica.state.position());
     }
     store.reset();
     ASSERT_TRUE(accept_older_state(options()));
-    ASSERT_FALSE(open());
+    ASSERT_TRUE(open());
     EXPECT_TRUE(found.tree().resolve("small0") && !lost_position(promise));
 }
 
@@ -237,7 +237,7 @@ TEST_F(Repairing, AShorterAdoptedHistoryIsNoDamage) {
     replica.state = std::move(*adopted);
     commit();
     kill();
-    ASSERT_FALSE(open());
+    ASSERT_TRUE(open());
     EXPECT_TRUE(whole());
 }
 
@@ -262,7 +262,7 @@ TEST_F(Repairing, AConfirmedVersionSurvivesAKillAndACleanStop) {
         batch.promise = {1, encode(PromiseRecord{.lineage = {.confirmed = replica.time}})};
         ASSERT_TRUE(store->commit(batch));
         killed ? kill() : store.reset();
-        ASSERT_FALSE(open());
+        ASSERT_TRUE(open());
         EXPECT_EQ(promise, batch.promise);
     }
     EXPECT_EQ(repairs, 0);

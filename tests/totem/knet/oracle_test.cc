@@ -88,7 +88,7 @@ class Libknet : public testing::Test, public net::LinkListener {
         settings.core.links = {{.ping_interval = 200ms, .ping_timeout = 60s}};
         settings.core.compression = compression;
         settings.compression_level = level;
-        ASSERT_FALSE(ours.configure(settings, *this));
+        ASSERT_TRUE(ours.configure(settings, *this));
     }
     void set_crypto(const std::string& model, const net::KnetCrypto& crypto) {
         knet_handle_crypto_cfg config{};
