@@ -66,7 +66,7 @@ class Handover(ClusterTest):
         """Starts the handover on node1, and returns it once that node has come to the step."""
         self.lab[node].write("/root/halt", step.format(**UNITS[to]))
         command = self.lab[1].popen("bash", "-c", "exec quorate-move to-%s 2>&1" % to)
-        wait_for("the step", lambda: self.lab[node].attempt("rm", "/root/halted")[0] == 0, 120)
+        wait_for("the step", lambda: self.lab[node].attempt("rm", "/root/halted")[0] == 0, 400)
         return command
 
     def switch_on(self, *nodes):
