@@ -144,6 +144,7 @@ check_releases() {
 
 check_package() {
     check_releases
+    check_witnesses
     ask_nodes ask_apt "$target" "$package $version"
     check_configurations
     check_default_encryption
@@ -225,5 +226,5 @@ check() {
     show_plan
     describe_failover
     describe_late_tokens
-    echo "Passed: $package can be installed on ${nodes[*]}, one node at a time."
+    echo "Passed: $package can be installed on $(package_nodes), one node at a time."
 }

@@ -8,9 +8,10 @@ files_are_mixed() { any files cfsd && any files pmxcfs; }
 
 check_files() {
     local which
-    which=$(having proxmox '') && problem "$which: a member without Proxmox VE, which runs no pmxcfs. With cfsd, its" \
-        "vote would be missing at every write. Replace it by a quorum device, or stay with quorate-totemd."
     for which in "${nodes[@]}"; do
+        [[ ${fact[$which.proxmox]-} ]] || is_witness "$which" ||
+            problem "$which: a member without Proxmox VE, which runs no pmxcfs. With cfsd, its vote would be missing at" \
+                "every write. Remove it, and add it as a witness after the move. Or stay with quorate-totemd."
         [[ ! ${fact[$which.space]-} ]] || problem "$which: ${fact[$which.space]}. Make room there."
     done
 }

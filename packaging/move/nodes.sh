@@ -3,18 +3,20 @@
 # call brings the functions of node/ along.
 . /dev/null # shows shellcheck the shared variables
 
-# Prints the name and the addresses of each node of corosync.conf.
-listed_nodes() {
-    awk '{ sub(/\r$/, "") }
+# Prints the name and the addresses of each node of corosync.conf, or of each witness.
+listed_nodes() { # listed_nodes all|witnesses
+    [[ -e $conf ]] || return 0
+    awk -v which="$1" '{ sub(/\r$/, "") }
         function value() { sub(/^[^:]*:[ \t]*/, ""); return $1 }
-        /^[ \t]*node[ \t:]*[{]/ { inside = 1; name = ""; split("", at); next }
+        /^[ \t]*node[ \t:]*[{]/ { inside = 1; name = witness = ""; split("", at); next }
         !inside { next }
         /^[ \t]*name[ \t]*:/ { name = value(); next }
+        /^[ \t]*witness[ \t]*:/ { witness = value(); next }
         /^[ \t]*ring[0-7]_addr[ \t]*:/ { link = substr($1, 5, 1); at[link] = value(); next }
         /^[ \t]*[}]/ {
             inside = 0; all = ""
             for (link = 0; link < 8; link++) if (link in at) { all = all " " at[link]; if (name == "") name = at[link] }
-            print name (all != "" ? all : " " name)
+            if (which == "all" || witness == "yes") print name (all != "" ? all : " " name)
         }' "$conf"
 }
 
@@ -33,7 +35,7 @@ find_nodes() {
             if [[ " ${without[*]} " == *" $name "* ]]; then absent+=("$name"); else others+=("$name"); fi
         fi
         position=$((position + 1))
-    done < <(listed_nodes)
+    done < <(listed_nodes all)
     [[ $only_this == no ]] || return 0
     ((position)) || die "$conf has no nodelist: run this with --local on each node"
     [[ $found ]] || die "the ring daemon does not answer: see systemctl status corosync"
@@ -102,10 +104,12 @@ connect() { # connect NODE
     return 1
 }
 
+is_member() { bounded corosync-quorumtool -l | awk -v node="$1" '$NF == node {found = 1} END {exit !found}'; }
+
 login_remedy() { # login_remedy NODE
     if [[ $denied_at ]]; then
         echo "Run: ssh-copy-id root@$denied_at"
-    elif bounded corosync-quorumtool -l | awk -v node="$1" '$NF == node {found = 1} END {exit !found}'; then
+    elif is_member "$1"; then
         echo "The node is a member, so check that its sshd runs, and that its firewall admits ssh from this node."
     elif [[ $command == @(to-knet|start|report|stop) ]]; then # these have no --without
         echo "Start the node."
@@ -133,7 +137,7 @@ connect_all() {
             reached+=("$node")
             continue
         fi
-        problem "$node: root cannot log in $login_errors. $(login_remedy "$node")"
+        [[ " ${optional[*]} " == *" $node "* ]] || problem "$node: root cannot log in $login_errors. $(login_remedy "$node")"
         unreached+=("$node")
     done
     nodes=("${reached[@]}")

@@ -85,7 +85,9 @@ say_how_ha_starts() {
     local node units line lines=() verb='may be' options='' back=to-cfsd
     read_facts 2>/dev/null
     for node in "${nodes[@]}"; do
-        if [[ " ${failed[*]} " == *" $node "* ]]; then
+        if is_witness "$node"; then
+            continue
+        elif [[ " ${failed[*]} " == *" $node "* ]]; then
             lines+=("  on $node, unless it has booted since: systemctl start pve-cluster pve-ha-crm pve-ha-lrm")
         elif units=$(on "$node" units_that_start_ha 2>/dev/null) && [[ $units ]]; then
             lines+=("  on $node: systemctl start $units") verb='is still'

@@ -8,6 +8,7 @@ turns=()
 declare -A bar # by node: the soundness that it has to keep
 
 needs_turn() { # needs_turn NODE
+    [[ ! ${left_out[$1]-} ]] || return 1
     [[ $command == check || ${fact[$1.unfinished]-} || ${fact[$1.package]-} != "$package" ]] ||
         [[ $package != corosync && (${fact[$1.version]} != "$version" || ${fact[$1.build]} != "$build") ]]
 }
@@ -23,12 +24,12 @@ order_turns() {
 }
 
 note_soundness() {
-    local node quorate members writable
+    local node quorate members writable count=$((${#nodes[@]} + ${#unreached[@]}))
     for node in "${nodes[@]}"; do
         bar[$node]=${fact[$node.sound]}
         # An interrupted turn may have counted a node that is left out now.
         read -r quorate members _ _ writable <<<"${bar[$node]}"
-        [[ $only_this == yes ]] || ((members <= ${#nodes[@]})) || bar[$node]="$quorate ${#nodes[@]} 0 0 $writable"
+        [[ $only_this == yes ]] || ((members <= count)) || bar[$node]="$quorate $count 0 0 $writable"
         # Without Proxmox VE, /etc/pve ends with the package quorate.
         [[ $package == quorate || ${fact[$node.proxmox]-} ]] || bar[$node]="${bar[$node]% *} 0"
     done
@@ -247,7 +248,8 @@ install_package() {
     ! joins_cfsd || switch_files cfsd
     files_are_mixed || start_ha_everywhere
     everywhere on forget_move
-    conclude "$package $version is installed on ${nodes[*]}."
+    conclude "$package $version is installed on $(package_nodes)."
+    conclude_witnesses
 }
 
 # The last turn removes this command, so a copy stays for a repeat.

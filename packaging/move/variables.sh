@@ -19,6 +19,8 @@
     nodes=()                     # those that take part; the first is this one
     absent=()                    # those that --without leaves out
     unreached=()                 # those at which root cannot log in
+    optional=()                  # the witnesses at which it need not
+    declare -A left_out=()       # by witness that takes no turn: what to say of it at the end
     failed=()                    # those on which the last `everywhere` has failed
     declare -A ring_addresses=() # of each other node
     declare -A address=()        # of each other node, for ssh

@@ -52,7 +52,7 @@ choose_nodes() {
     [[ ! -e $conf ]] || while read -r name at; do
         listed+=("$name")
         place[$name]=$((index++)) listed_at[$name]=$at
-    done < <(listed_nodes)
+    done < <(listed_nodes all)
     set -- "${named[@]}"
     (($#)) || set -- "${listed[@]}"
     (($# >= 2)) || [[ $# == 1 && $command != start ]] ||

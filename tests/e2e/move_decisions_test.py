@@ -115,6 +115,12 @@ class Decisions(unittest.TestCase):
             self.write("corosync.conf", "node {\n%s\n}\n" % line)
             self.assertEqual("totemctl wake" in self.shell('check_all_awake; echo "${problems[*]}"'), refused, line)
 
+    def test_a_witness_is_found_in_an_untidy_file(self):
+        for line, found in ("witness: no", ""), ("# witness: yes", ""), ("\twitness:yes\r", "n.2"), \
+                ("witness : yes ", "n.2"), ("witness: yes\nwitness: no", ""):
+            self.write("corosync.conf", NODE % (1, 1, 1) + "node{\n%s\nname: n.2\n}\n" % line + NODE % (3, 3, 3))
+            self.assertEqual(self.shell('for name in n1 n.2 nx2 n3; do ! is_witness $name || echo $name; done'), found)
+
     def test_a_package_for_another_debian_is_refused_with_its_reason(self):
         self.write("apt", " quorate : Depends: libfmt9 but it is not installable\nE: Unable to correct problems\n"
                           "      [no choices]\n")

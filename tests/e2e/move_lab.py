@@ -40,7 +40,7 @@ def write(path: pathlib.Path, text: str = "") -> None:
 
 
 def control(package: str) -> str:
-    return "Package: %s\nVersion: %s\n" % tuple(package.split())
+    return "Package: %s\nVersion: %s\nArchitecture: amd64\n" % tuple(package.split())
 
 
 class Lab:
@@ -111,6 +111,17 @@ class Lab:
                 write(self.shared / node / "units" / unit)
             if "pveproxy" in units:
                 write(root / "etc/pve/ha/resources.cfg", "vm: 100\n")
+
+    def make_witness(self, debian: int = 13, architecture: str = "amd64") -> None:
+        """Of node3, in a cluster of cfsd."""
+        for node in self.nodes:
+            conf = self.roots[node] / "etc/corosync/corosync.conf"
+            conf.write_text(conf.read_text().replace("name: node3\n", "name: node3\n  witness: yes\n"))
+        for unit in self.shared.glob("node3/units/pve*"):
+            unit.unlink()
+        write(self.shared / "node3/witness")
+        write(self.roots["node3"] / "etc/os-release", 'ID=debian\nVERSION_ID="%d"\n' % debian)
+        write(self.roots["node3"] / "etc/architecture", architecture + "\n")
 
     def keep_pmxcfs(self) -> None:
         """As the package quorate does when it is installed beside pmxcfs."""

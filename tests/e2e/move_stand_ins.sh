@@ -81,6 +81,7 @@ setsid() { "${@:2}"; }
 ssh() {
     local node=${*: -2:1}
     node=${node#root@} node=${node/10.0.0./node}
+    [[ ! -e /lab/$node/no-login ]] || return 255
     [[ -e /lab/$node/off ]] || { /lab/chroot "/nodes/$node" bash -c "${*: -1}" && return 0; }
     local status=$?
     [[ -e /lab/$node/off ]] || return $status
@@ -122,6 +123,7 @@ corosync() { echo 'Built-in features: enforce_encryption'; }
 
 corosync-quorumtool() {
     lab_runs corosync || return 1
+    [[ ${1-} != -l ]] || { compgen -G '/lab/node?/units/corosync' | cut -d / -f 3; return; }
     local members=(/lab/node?/units/corosync) nodes=(/lab/node?) conf device=0 quorum quorate=No
     [[ ! -e $lab_own/alone ]] || members=(this)
     read -rd '' conf </etc/corosync/corosync.conf
@@ -218,6 +220,7 @@ apt-get() {
 }
 
 dpkg() {
+    [[ $1 != --print-architecture ]] || { cat /etc/architecture; return; }
     lab_act dpkg "$@" || return
     [[ $1 != --purge ]] || rm "$lab_own/removed-$2"
 }
@@ -239,7 +242,7 @@ dpkg-query() {
     read -r name version <"$lab_own/package"
     case $* in
         *' corosync quorate quorate-totemd') echo "installed $name $version" ;;
-        *' pve-cluster') [[ -d /etc/pve ]] && printf installed ;;
+        *' pve-cluster') [[ -d /etc/pve && ! -e $lab_own/witness ]] && printf installed ;;
         -W*) [[ -e $lab_own/removed-$3 ]] && printf 'config-files 1' ;;
         --control-show*) echo "$name $version" ;;
         --control-list*) echo postinst ;;

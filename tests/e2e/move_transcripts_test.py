@@ -89,6 +89,11 @@ class Transcripts(unittest.TestCase):
         self.lab.cluster(**{"package": "quorate 1", "units": CFSD, **cluster})
         return "quorate-move back"
 
+    def beside_witness(self, new="quorate 2+deb13", **platform):
+        command = self.install(new, count=3, device=False, package="quorate 1+deb13", units=CFSD)
+        self.lab.make_witness(**platform)
+        return command
+
     def test_install(self):
         self.fail_each_call("One node", lambda: self.install(count=1))
         self.compare()
@@ -262,6 +267,36 @@ class Transcripts(unittest.TestCase):
         lines = self.lab.run(command)
         self.assertIn("this corosync encrypts", " ".join(" ".join(lines).split()))
         self.assertIn("corosync_features", self.lab.functions_run_on_nodes())
+
+    def test_upgrade_beside_a_witness(self):
+        self.play("The package fits the witness", self.beside_witness())
+        self.play("Nothing is left to hand over", "quorate-move to-cfsd")
+        self.play("Another architecture", command := self.beside_witness(architecture="arm64"))
+        move_lab.write(self.lab.shared / "node3/package", "quorate 2+deb13\n")
+        self.play("The witness has got its own package", command)
+        self.play("Another Debian", self.beside_witness(debian=12), answer="no")
+        (self.lab.shared / "node3/units/cfsd").unlink()
+        self.play("Its cfsd is stopped", command)
+        self.beside_witness()
+        move_lab.write(self.lab.shared / "node3/no-login")
+        self.play("Root cannot log in to it", command)
+        self.beside_witness()
+        self.lab.switch_off("node3")
+        self.play("It is off", command)
+        self.play("Quorum then needs both nodes", command + " --without node3", answer="no")
+        self.compare()
+
+    def test_a_witness_bars_the_ways_back(self):
+        command = self.beside_witness("quorate 0.13.0+deb13")
+        self.addCleanup(self.lab.make_packages)
+        (self.lab.shared / "packages/quorate/usr/share/quorate/move/witness.sh").unlink()
+        before = self.lab.files()
+        self.play("A downgrade", command)
+        self.play("The way back", "quorate-move back")
+        self.play("Also of one node", "quorate-move to-pmxcfs --local")
+        self.play("The package without cfsd", self.lab.install_command("quorate-totemd 2+deb13"))
+        self.assertEqual(self.lab.files(), before)
+        self.compare()
 
     def test_to_knet(self):
         self.lab.cluster(package="quorate-totemd 1", units=["corosync"], transport="udpu")

@@ -46,6 +46,10 @@ ring_package() {
         sed -n 's/^installed //p'
 }
 
+# How the name of a package for this machine ends, such as deb13_arm64.
+# shellcheck source=/dev/null
+platform() { (. /etc/os-release && echo "${ID/debian/deb}${VERSION_ID-}_$(dpkg --print-architecture)"); }
+
 # Prints NAME=VALUE lines.
 facts() {
     local quorum name version
