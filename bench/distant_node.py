@@ -54,7 +54,7 @@ def fill_queues(clusters: list[Cluster], queue_ms: int) -> None:
     for cluster in clusters:
         last = len(cluster.nodes())
         sink = cluster[last].popen("python3", "-c", SINK, str(PORT))
-        assert sink.stdout.readline() == "ready\n"
+        assert sink.stdout and sink.stdout.readline() == "ready\n"
         for network in cluster.networks:
             cluster.lab("network", str(network), "rate", str(last), str(MBIT), str(queue_ms))
             for _ in range(STREAMS):
