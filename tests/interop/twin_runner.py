@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -29,10 +30,12 @@ class File:
     votes: tuple = ()  # of the first nodes
 
     def text(self):
-        crypto = ["crypto_cipher: aes256", "crypto_hash: sha256"] * (self.transport == "knet")
-        return Conf(self.transport, False, self.links, totem="\n".join(crypto + self.totem.split(", ")),
-                    quorum=self.quorum.replace(", ", "\n"), cluster_name="twin",
-                    votes=dict(zip(self.nodes, self.votes))).text(self.nodes)
+        """The oracle's recordings have its digest, so even the empty lines count."""
+        crypto = "crypto_cipher: aes256\ncrypto_hash: sha256\n" * (self.transport == "knet")
+        totem, quorum = (options.replace(", ", "\n") + "\n" for options in (self.totem, self.quorum))
+        conf = Conf(self.transport, False, self.links, totem=crypto + totem, quorum=quorum, cluster_name="twin",
+                    votes=dict(zip(self.nodes, self.votes)))
+        return re.sub(r"(?m)^ +", "", conf.text(self.nodes))
 
 
 class Scene:
