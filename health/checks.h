@@ -19,6 +19,10 @@ using Findings = std::vector<Finding>;
 // A change of corosync.conf renews its lock more often than this.
 inline constexpr Millis kLockRenewal = 30'000;
 
+inline constexpr std::string_view kDeviceHoldsNoFiles =
+    "A quorum device holds no files, so an outdated node that returns alone can undo changes: see "
+    "'A witness or a quorum device' in Quorate's layouts.md.";
+
 void check_routes(const Facts& facts, Findings& found);
 void check_margins(const Facts& facts, Findings& found);
 void check_settings(const Facts& facts, Findings& found);
@@ -39,6 +43,11 @@ void check_move(const Facts& facts, Findings& found);
 void check_offline_change(const Facts& facts, Findings& found);
 // What each cfsd has found by itself.
 void list_reports(const Facts& facts, Findings& found);
+// Also adds notes to the findings so far.
+void check_witnesses(const Facts& facts, Findings& found);
+
+// Before the checks: of the links on which a witness repeats one address, only the best stays.
+void join_repeated_paths(Facts& facts);
 
 [[nodiscard]] inline Millis now_of(const Facts& facts) {
     return facts.present.events.empty() ? 0 : facts.present.events.front().stamp().time;

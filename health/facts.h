@@ -43,6 +43,7 @@ struct NodeFacts {
     // Of a member: by how much `votes` exceeds what this node's corosync.conf gives it.
     std::int64_t unlisted_votes = 0;
     std::string name{};  // in the node list
+    bool witness = false;
 };
 
 // Sums include the quorum device.
@@ -108,6 +109,7 @@ struct ReplicaFacts {
     PmxcfsFacts pmxcfs{};
     std::vector<std::string> unknown_requests{};  // of its clients, lately
     std::vector<Report> alerts{};
+    bool hides_witnesses = true;
     MountFacts mount{};  // only what its mount table shows
 };
 
@@ -193,6 +195,7 @@ struct Facts {
     }
     [[nodiscard]] Nodes members() const { return where(&NodeFacts::member); }
     [[nodiscard]] Nodes sleepers() const { return where(&NodeFacts::asleep); }
+    [[nodiscard]] Nodes witnesses() const { return where(&NodeFacts::witness); }
     // Several only while the role is passed on.
     [[nodiscard]] Nodes keepers() const { return where(&NodeFacts::keeper); }
     [[nodiscard]] Nodes absent() const { return where(std::not_fn(&NodeFacts::member)); }

@@ -114,6 +114,7 @@ struct HostFacts {
     std::vector<RouteFacts> routes{};  // of the networks whose interface is up
     std::map<std::int64_t, std::string> interfaces{};  // by network: which has its address
     LoginFacts logins{};
+    Nodes unresolved{};  // the witnesses whose names Proxmox VE would not find on this host
     LoadFacts load{};
     MountFacts mount{};
     std::vector<PathFacts> bad_paths{};

@@ -14,7 +14,7 @@ quorate_shell(pvecm_commands
     commands/add.cc commands/delnode.cc commands/leave.cc commands/updatecerts.cc
     membership/join.cc membership/join_checks.cc membership/local_state.cc membership/node_directory.cc
     membership/guest_transfer.cc membership/join_journal.cc membership/own_files.cc
-    membership/node_entry.cc membership/node_list.cc membership/sponsor.cc membership/udp_probe.cc
+    membership/node_entry.cc membership/node_list.cc membership/sponsor.cc membership/udp_probe.cc membership/witness.cc
     commands/apiver.cc commands/complete.cc commands/mtunnel.cc commands/wait_quorum.cc commands/notify.cc
     change/observe.cc change/obstacle_text.cc change/staged_change.cc
     change/links.cc change/report.cc change/review.cc change/running_config.cc commands/config.cc commands/link.cc

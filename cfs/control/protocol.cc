@@ -28,7 +28,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(
     State, node, writable, reason, reason_text, waiting_for, sides, disk, saved, names, holders,
     release, local, members, synced, lagging, writes, storing_ms, space, pmxcfs, unknown_requests,
     alerts, measures, follows_quorum, follows_why, not_following, shared_memory, mount_fault,
-    mount_path, rule, rule_text, kept, slow_disks, backlogs_count, holds_readers)
+    mount_path, rule, rule_text, kept, slow_disks, backlogs_count, holds_readers, hides_witnesses)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(File, path, type, size, mtime, digest, owner_only)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(HistoryFilter, since, until, guest, by)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Request, command, node, set, path, offset, version,

@@ -98,6 +98,7 @@ struct State {
     // Never true. The pvecm of 0.13.0 would take a cfsd that leaves it out for an older one.
     bool backlogs_count = false;
     bool holds_readers = false;  // it has just started, and its mount answers once it has caught up
+    bool hides_witnesses = false;  // from Proxmox VE. Release 0.13.0 does not
 };
 
 inline constexpr std::string_view kRegular = "file";

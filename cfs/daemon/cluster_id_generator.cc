@@ -81,8 +81,15 @@ void ClusterIdGenerator::generate_if_due() {
     if (clock_now() < not_before_->load()) {
         return;
     }
-    const Status status = files_->status();  // first, so that the tree is not older
+    Status status = files_->status();  // first, so that the tree is not older
     const ClusterInfo cluster = files_->cluster();
+    // The first member generates it. A witness never does, so it goes last.
+    const auto has_proxmox = [&cluster](NodeId id) {
+        return std::ranges::none_of(
+            cluster.nodes, [id](const ClusterNode& node) { return node.id == id && node.witness; });
+    };
+    std::ranges::stable_partition(status.members, has_proxmox);
+    std::ranges::stable_partition(status.synced, has_proxmox);
     const auto tree = files_->snapshot();
     if (!generates_cluster_id(*tree, status, cluster.self, cluster.nodes.size())) {
         return;

@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "cfs/core/backlog/backlog.h"
 #include "cfs/core/pmxcfs/state.h"
@@ -72,6 +73,8 @@ class Published final : public Files {
     [[nodiscard]] bool debug() const override { return debug_; }
     void set_debug(bool on) override;
     [[nodiscard]] std::string cluster_log() const override;
+    // Without the entries of witnesses.
+    [[nodiscard]] std::string log_text(std::size_t count, std::string_view user) const;
     [[nodiscard]] std::string metrics() const override;
     [[nodiscard]] StatusVersions status_versions() const override;
     [[nodiscard]] SharedStatus& shared_status() const noexcept { return shared_status_; }
@@ -133,6 +136,7 @@ class Published final : public Files {
     totem::host::FollowQuorum follow_quorum_;
     std::map<NodeId, std::string> addresses_;
     std::map<NodeId, std::string> names_;  // of the last node list; it outlasts the ring daemon
+    std::vector<std::string> witnesses_;   // their host names, of the same list
     std::set<NodeId> new_nodes_;           // until they are taken, their values are not shown
 
     mutable std::mutex writes_mutex_;

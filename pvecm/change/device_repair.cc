@@ -90,6 +90,7 @@ class DeviceRepair {
         }
         const auto request = plan_device_repair(file, draft->config().totem.config_version);
         all_online_ = cluster->offline.empty();
+        will_vote_ = request.to.device_votes != 0;
         reach_members(*cluster, resumes_device(request));
         share_certificates(draft->config());
         if (!qnetd_node_.empty()) {
@@ -100,7 +101,7 @@ class DeviceRepair {
                 "cluster, run: pvecm qdevice setup ADDRESS -force\nTo do without it, run: pvecm "
                 "qdevice remove"};
         }
-        if (request.to.device_votes != 0) {
+        if (will_vote_) {
             check_packages();
         }
         note(change_file(change, *draft, request));
@@ -139,8 +140,10 @@ class DeviceRepair {
         if (join_ && join_->member == node.id) {
             return join_->session;
         }
-        auto session = log_in_to_member(context_, cluster, node, {.key_only = key_only_});
-        note(session ? Result<void>{} : std::unexpected{session.error()});
+        const bool is_optional = node.witness && !will_vote_;
+        auto session =
+            log_in_to_member(context_, cluster, node, {.key_only = key_only_ || is_optional});
+        note(session || is_optional ? Result<void>{} : std::unexpected{session.error()});
         return session ? &sessions_.emplace_back(std::move(*session)) : nullptr;
     }
 
@@ -157,7 +160,7 @@ class DeviceRepair {
             RemoteHost* session = offline ? nullptr : log_in(cluster, node);
             const auto state =
                 session != nullptr ? call(*session, "inspect", inspection) : std::nullopt;
-            if (!state) {
+            if (!state || (node.witness && !will_vote_ && !state->has("package"))) {
                 continue;
             }
             if (state->has("qnetd")) {
@@ -308,6 +311,8 @@ class DeviceRepair {
     std::deque<RemoteHost> sessions_;
     std::vector<Reached> members_;
     bool all_online_ = true;
+    bool will_vote_ =
+        false;  // the device. Otherwise a witness needs neither a login nor the package
     std::string qnetd_node_;  // that is qnetd's host, if the device would resume
     std::string failures_;    // lines
 };

@@ -148,7 +148,33 @@ Result<void> Links::assign(const std::vector<std::string>& words, Addresses& add
         priority_ = priority ? priority : priority_;
         addresses[node->pos] = address;
     }
-    return check_complete(addresses);
+    return check_complete(addresses).and_then([&] { return leave_out_witnesses(addresses); });
+}
+
+bool Links::may_repeat_address(const config::NodeConfig& node) const {
+    return node.witness && config_.totem.transport == config::Transport::kKnet;
+}
+
+// A witness that repeats an address is not on the link's network, so that cannot be tested.
+Result<void> Links::leave_out_witnesses(const Addresses& addresses) {
+    for (const config::ResolvedNode& node : nodes_) {
+        const config::NodeConfig& entry = config_.nodes[node.pos];
+        if (!may_repeat_address(entry) ||
+            std::ranges::none_of(entry.addresses, [&](const auto& other) {
+                return other.link != link_ && other.link != spare_ &&
+                       other.text == addresses.at(node.pos);
+            })) {
+            continue;
+        }
+        if (node.pos == own_position_) {
+            return std::unexpected{"this witness has no address of its own on link " +
+                                   std::to_string(link_) +
+                                   ", so it cannot test that link. Run the command on a node"};
+        }
+        options_.request.untested.push_back(node.id);
+    }
+    std::ranges::sort(options_.request.untested);
+    return {};
 }
 
 Result<void> Links::check_complete(const Addresses& addresses) {
@@ -179,13 +205,19 @@ Links::Addresses Links::addresses_on(std::uint8_t link) const {
 
 Result<void> Links::plan_add(const std::vector<std::string>& assignments) {
     Addresses addresses;
+    for (const config::NodeConfig& node : config_.nodes) {
+        if (may_repeat_address(node)) {
+            addresses[node.pos] = node.addresses.front().text;
+        }
+    }
     if (auto done = assign(assignments, addresses); !done) {
         return done;
     }
     for (const config::NodeConfig& node : config_.nodes) {
         const auto same =
             std::ranges::find(node.addresses, addresses.at(node.pos), &config::RingAddress::text);
-        if (same != node.addresses.end() && same->link != link_ && !options_.request.force) {
+        if (same != node.addresses.end() && same->link != link_ && !options_.request.force &&
+            !may_repeat_address(node)) {
             return std::unexpected{shared_address_error(same->link, link_, same->text)};
         }
     }

@@ -34,6 +34,8 @@ class Links {
     [[nodiscard]] Result<void> load();
     [[nodiscard]] Result<void> assign(const std::vector<std::string>& words, Addresses& addresses);
     [[nodiscard]] Result<void> check_complete(const Addresses& addresses);
+    [[nodiscard]] bool may_repeat_address(const totem::config::NodeConfig& node) const;
+    [[nodiscard]] Result<void> leave_out_witnesses(const Addresses& addresses);
     [[nodiscard]] Addresses addresses_on(std::uint8_t link) const;
 
     // Each edits the draft into the target, and fills in `options_`.

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "pvecm/change/running_config.h"
+#include "pvecm/membership/witness.h"
 #include "pvecm/remote/message.h"
 #include "totem/config/device.h"
 #include "totem/config/device_check.h"
@@ -111,6 +112,7 @@ ConfigReview review_config(Context& context, const std::string& text,
                                     "the installed file has this problem too: " + problem.text});
     }
     ConfigReview review{verdict.problems, verdict.warnings, false, {}, device_note_of(verdict)};
+    review.problems.append_range(membership::witness_problems(context, text, file_name, {}));
     refuse_new_device_mistakes(context, text, file_name, review);
     const config::Verdict running = examine_running(context, review);
     if (!review.problems.empty() || !verdict.config || !running.config) {
@@ -141,6 +143,9 @@ ConfigReview review_for_restart(Context& context, const std::string& text,
                                 const std::string& file_name) {
     const config::Verdict verdict = examine_successor(context, {}, text, file_name);
     ConfigReview review{verdict.problems, verdict.warnings, false, {}, device_note_of(verdict)};
+    // The mount may hang, so it is asked only about a new witness.
+    review.problems.append_range(membership::witness_problems(
+        context, text, file_name, text_or_empty(context.config.path())));
     refuse_new_device_mistakes(context, text, file_name, review);
     const config::Verdict running = examine_running(context, review);
     review.compared = verdict.config && running.config;

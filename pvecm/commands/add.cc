@@ -28,8 +28,9 @@ Result<membership::NewNode> node_of_options(std::string name, const Values& valu
     const auto number = [&](const char* option) {
         return values.find(option) != nullptr ? std::optional{values.number(option)} : std::nullopt;
     };
-    return membership::NewNode{std::move(name), number("nodeid"), number("votes"),
-                               std::move(*addresses), given_priorities(values)};
+    return membership::NewNode{std::move(name),          number("nodeid"),
+                               number("votes"),          std::move(*addresses),
+                               given_priorities(values), values.flag("witness")};
 }
 
 // Proxmox's own join knows nothing of a quorum device.
@@ -46,8 +47,8 @@ int run_add(Context& context, const Values& values) {
         values.find("fingerprint") != nullptr ? values.text("fingerprint") : "";
     const bool keep_guests = values.flag("keep-guests");
     // Proxmox's join over HTTPS keeps no guests, but only it can check a certificate.
-    const bool needs_ssh =
-        json || keep_guests || values.flag("use_ssh") || Login::is_ssh_fingerprint(fingerprint);
+    const bool needs_ssh = json || keep_guests || values.flag("use_ssh") ||
+                           values.flag("witness") || Login::is_ssh_fingerprint(fingerprint);
     const auto proxmox = needs_ssh ? std::nullopt : Proxmox::of(context);
     if (proxmox && !fingerprint.empty()) {
         return after_proxmox_join(context, proxmox->add(values, context.err));
@@ -63,10 +64,11 @@ int run_add(Context& context, const Values& values) {
         return exit_status(context, std::unexpected{lock.error()});
     }
     std::ostream& steps = json ? context.err : context.out;
-    membership::Join join(context,
-                          {values.text("hostname"), *node, values.flag("force"), fingerprint,
-                           keep_guests, !json && !values.flag("yes"), answers.has_value()},
-                          steps);
+    membership::Join join(
+        context,
+        {values.text("hostname"), *node, values.flag("force"), fingerprint, keep_guests,
+         !json && !values.flag("yes"), answers.has_value(), values.flag("yes")},
+        steps);
     auto done = join.run();
     if (proxmox && join.lacks_only_trust()) {
         answers =
@@ -132,7 +134,11 @@ Command add_command() {
                "Take this node's guests along, with their firewall rules and storages. For "
                "example: pvecm add pve1 -keep-guests"},
               {"use_ssh", Format::kFlag, "Join over ssh, and never through Proxmox's own join."},
-              {"yes", Format::kFlag, "With -keep-guests, do not ask for confirmation."}})},
+              {"witness", Format::kFlag,
+               "Join as a witness: a machine without Proxmox VE that has a vote and all files, but "
+               "no guests. Give only the links that it is on."},
+              {"yes", Format::kFlag,
+               "With -keep-guests or -witness, do not ask for confirmation."}})},
         run_add};
 }
 

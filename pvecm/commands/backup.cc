@@ -27,9 +27,11 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/conflict/files_report.h"
 #include "pvecm/conflict/restore.h"
+#include "pvecm/membership/witness.h"
 #include "pvecm/tree_path.h"
 #include "totem/core/quoting.h"
 #include "totem/core/text.h"
+#include "totemctl/health/mount_probe.h"
 
 namespace pvecm {
 
@@ -143,6 +145,7 @@ class Restoration {
         if (to_ == nullptr) {
             leave_out_ring_configuration();
             leave_out_id(current->tree(), scope);
+            keep_witness_directories();
         }
         if (is_emptied()) {
             return fail(*context_, values_->text("file") +
@@ -246,6 +249,19 @@ class Restoration {
         } else {
             context_->err << "corosync.conf differs from the backup's, and stays as it is. To go "
                              "back, extract it with -to and use pvecm config apply.\n";
+        }
+    }
+
+    // A node that has joined since the backup makes its directory again at a boot, but a witness
+    // does not.
+    void keep_witness_directories() {
+        const std::string config = totemctl::health::text_or_empty(context_->config.path());
+        for (const std::string& name : membership::witnesses_in(config)) {
+            std::erase_if(plan_, [&name](const SavedFile& step) {
+                const std::string path = step.file.path + '/';
+                return step.file.type == control::kRemoved &&
+                       (path == "/nodes/" || path.starts_with("/nodes/" + name + '/'));
+            });
         }
     }
 

@@ -173,6 +173,15 @@ std::string leave_out_offline(ClusterNodes& cluster) {
     return names_text(cluster.offline, names);
 }
 
+// The nodes need no login to a witness, and no daemon of a paused device runs there.
+void leave_out_closed_witnesses(Context& context, ClusterNodes& cluster) {
+    const ClusterNodes all = cluster;
+    std::erase_if(cluster.nodes, [&](const auto& node) {
+        return node.witness && all.config.quorum.device.model.empty() &&
+               !log_in_to_member(context, all, node, {.key_only = true});
+    });
+}
+
 Result<void> take_down_device(Context& context, const Values& values) {
     const bool interrupted = StagedChange::was_interrupted(context, "qdevice remove");
     StagedChange change{context, "qdevice remove"};
@@ -191,6 +200,7 @@ Result<void> take_down_device(Context& context, const Values& values) {
         return std::unexpected{"No QDevice configured!"};
     }
     const std::string offline = leave_out_offline(*cluster);
+    leave_out_closed_witnesses(context, *cluster);
     auto sessions = NodeSessions::open(context, *cluster);
     if (!sessions) {
         return std::unexpected{sessions.error()};

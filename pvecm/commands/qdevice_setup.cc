@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ostream>
 
+#include "health/checks.h"
 #include "pvecm/change/device_repair.h"
 #include "pvecm/change/device_section.h"
 #include "pvecm/change/node_sessions.h"
@@ -283,7 +284,7 @@ std::string setup_result_text(const totem::config::ClusterConfig& before) {
         lms ? "Its algorithm is now lms, because the number of nodes is odd.\n"
             : "Its algorithm is now ffsplit, because the number of nodes is even.\n";
     return (switched ? "The QDevice was set up anew. " + note : "") +
-           "The QDevice votes for all nodes.";
+           std::string(health::kDeviceHoldsNoFiles) + "\nThe QDevice votes for all nodes.";
 }
 
 Result<void> set_up_device(Context& context, const Values& values) {

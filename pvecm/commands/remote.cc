@@ -11,6 +11,7 @@
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/kept_guests.h"
 #include "pvecm/membership/sponsor.h"
+#include "pvecm/membership/witness.h"
 #include "pvecm/offline/node_steps.h"
 #include "pvecm/preflight/agent.h"
 #include "pvecm/report/node_report.h"
@@ -34,6 +35,7 @@ Reply dispatch_request(Context& context, const Message& request, Channel& caller
         {"guest-files", membership::answer_guest_files},
         {"join", membership::answer_join},
         {"withdraw", membership::answer_withdraw},
+        {"witness", membership::answer_witness},
         {"host-name", answer_host_name},
         {"preflight-interfaces", preflight::answer_interfaces},
         {"preflight-probe", preflight::answer_probe},

@@ -3,6 +3,7 @@
 #include "pvecm/cfsd.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/membership/node_directory.h"
+#include "pvecm/membership/witness.h"
 #include "pvecm/proxmox/proxmox.h"
 
 namespace pvecm {
@@ -30,8 +31,9 @@ int run_updatecerts(Context& context, const Values& values) {
         done = view ? membership::check_not_renamed(context, *view) : Result<void>{};
     }
     const std::string name = membership::local_node_name(context);
-    return membership::exit_status(context,
-                                   done ? membership::make_node_directory(context, name) : done);
+    done = done ? membership::make_node_directory(context, name) : done;
+    return membership::exit_status(
+        context, done ? membership::make_witness_certificate(context, name) : done);
 }
 
 }  // namespace

@@ -86,7 +86,7 @@ std::string state_cell(const Snapshot& snapshot, const health::NodeFacts& node, 
         return "asleep";
     }
     const std::string marks = std::string(node.asleep ? ", asleep" : "") +
-                              (node.keeper ? ", keeper" : "") +
+                              (node.keeper ? ", keeper" : "") + (node.witness ? ", witness" : "") +
                               (disk_is_behind(snapshot, node.id) ? ", disk behind" : "");
     if (node.id == snapshot.facts.self) {
         return "this node" + marks;

@@ -14,6 +14,7 @@
 #include "pvecm/membership/kept_guests.h"
 #include "pvecm/membership/own_files.h"
 #include "pvecm/membership/sponsor.h"
+#include "pvecm/membership/witness.h"
 #include "pvecm/proxmox/proxmox.h"
 #include "totem/core/text.h"
 #include "totem/host/durable_file.h"
@@ -84,6 +85,8 @@ LocalState Join::local_state() const {
 
 Result<void> Join::run() {
     auto done = load_journal();
+    done =
+        done && options_.node.witness ? check_may_be_witness(context_, options_.keep_guests) : done;
     done = !done || journal_.has("cluster") ? done : check_before_login();
     done = done ? log_in() : done;
     done = done ? resume_or_begin() : done;
@@ -108,7 +111,9 @@ Result<void> Join::run() {
     const auto proxmox = Proxmox::of(context_);
     done = proxmox && joined ? proxmox->after_join(steps_) : Result<void>{};
     // While the journal exists, so that repeating the command finishes this too.
-    if (joined) {
+    if (joined && options_.node.witness) {
+        announce_witness(context_, *member_, options_.node.name);
+    } else if (joined) {
         fit_device_to_nodes(context_, steps_,
                             FreshJoin{totem::NodeId{cluster_.member_id}, &*member_, runs_device_});
     }
@@ -158,6 +163,9 @@ Result<void> Join::load_journal() {
         journal_ = {};
     } else if (journal_.has("cluster") && has_config_of_cluster(context_, journal_)) {
         journal_.set("installed", "1");
+    }
+    if (journal_.has("witness")) {
+        options_.node.witness = options_.agreed = true;
     }
     return {};
 }
@@ -226,6 +234,11 @@ Result<void> Join::resume() {
         return std::unexpected{
             "the interrupted join was begun without -keep-guests. Repeat it as it was"};
     }
+    if (options_.node.witness && !journal_.has("witness")) {
+        return std::unexpected{
+            "the interrupted join was begun without -witness, and has listed this node. First give "
+            "it up with 'pvecm leave'"};
+    }
     step("Resuming the interrupted join");
     if (auto done = journal_.has("installed") ? Result<void>{} : start_from_own_files(); !done) {
         return done;
@@ -269,6 +282,7 @@ Result<void> Join::check_guests() {
 }
 
 Result<void> Join::ask_to_join(Message request) {
+    request.set("hides_witnesses", "1");
     const Reply offer = member_->call("join", std::move(request), kMemberTimeout);
     if (!offer) {
         return std::unexpected{"An error occurred on the cluster node " + offer.error() +
@@ -279,18 +293,26 @@ Result<void> Join::ask_to_join(Message request) {
     return {};
 }
 
-Result<void> Join::begin(bool was_interrupted) {
+Result<void> Join::check_against_cluster() {
     step("Checking this node against cluster '" + cluster_name() + '\'');
     context_.err << ignored_priorities(cluster_.file.config, options_.node);
     auto done = add_default_address(context_, cluster_, options_.node);
     done = done ? judge(context_, address_problems(context_, options_.node), false) : done;
+    repeat_first_address(cluster_.file.config, options_.node);
     if (done) {
         Problems problems = cluster_problems(cluster_, options_.host);
         std::ranges::move(device_problems(context_, cluster_, options_.node),
                           std::back_inserter(problems));
         done = judge(context_, problems, options_.force && !is_too_old(cluster_.release));
     }
-    done = done ? check_guests() : done;
+    done = done ? check_role(context_, *member_, options_.node) : done;
+    done = done && options_.node.witness && !options_.agreed ? confirm_trust(context_) : done;
+    return done ? check_guests() : done;
+}
+
+Result<void> Join::begin(bool was_interrupted) {
+    const auto given = options_.node.addresses;
+    auto done = check_against_cluster();
     Message request = to_message(options_.node);
     if (was_interrupted || options_.force) {
         request.set("force", "1");  // the interrupted request may have arrived only now
@@ -306,7 +328,11 @@ Result<void> Join::begin(bool was_interrupted) {
             (resolved ? "this host has the address of another node" : resolved.error())};
     }
     for (const auto& [network, address] : options_.node.addresses) {
-        step(totem::text("Testing UDP on ring {}, from and to {}", network, address));
+        const bool is_given = given.empty() ? network == options_.node.addresses.begin()->first
+                                            : given.contains(network);
+        if (is_given || !options_.node.witness) {
+            step(totem::text("Testing UDP on ring {}, from and to {}", network, address));
+        }
     }
     done =
         judge(context_, network_problems(*member_, cluster_.member_id, *resolved), options_.force);
@@ -314,7 +340,7 @@ Result<void> Join::begin(bool was_interrupted) {
         return done;
     }
     journal_ = to_message(options_.node);
-    journal_.set("format", "1");
+    journal_.set("format", join_journal_format(journal_));
     journal_.set("cluster", cluster_name());
     journal_.set("host", options_.host);
     journal_.set("key_path", resolved->secauth ? key_path_of(context_, cluster_.file.config) : "");
@@ -346,7 +372,9 @@ Result<void> Join::finish() {
     step("starting totemd and cfsd");
     auto done = start_daemons(context_);
     done = done ? wait_for_cluster(*files) : done;
-    return done ? make_node_directory(context_, options_.node.name) : done;
+    done = done ? make_node_directory(context_, options_.node.name) : done;
+    return done && options_.node.witness ? make_witness_certificate(context_, options_.node.name)
+                                         : done;
 }
 
 Result<void> Join::install(const Message& files) {

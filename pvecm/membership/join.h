@@ -30,6 +30,7 @@ class Join {
         bool keep_guests = false;
         bool ask = false;       // at a terminal, whether to go on with the guests as listed
         bool key_only = false;  // see Login::Options; not for an interrupted join
+        bool agreed = false;    // to the question about a witness
     };
 
     // Writes a line to `steps` before each step.
@@ -61,6 +62,7 @@ class Join {
     Result<void> resume();
     Result<void> start_from_own_files();
     Result<void> begin(bool was_interrupted);
+    Result<void> check_against_cluster();
     Result<void> check_guests();
     Result<void> ask_to_join(Message request);
     Result<void> finish();

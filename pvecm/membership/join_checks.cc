@@ -269,11 +269,9 @@ Problems network_problems(RemoteHost& member, std::uint32_t member_id,
 }
 
 Result<void> add_default_address(Context& context, const ClusterInfo& cluster, NewNode& node) {
-    const auto& nodes = cluster.file.config.nodes;
-    const auto member =
-        std::ranges::find(nodes, cluster.member_id, &totem::config::NodeConfig::nodeid);
-    const auto model = member != nodes.end() ? member : nodes.begin();
-    if (model == nodes.end() || model->addresses.empty() ||
+    const auto& config = cluster.file.config;
+    const auto* model = config.nodes.empty() ? nullptr : &model_entry(config, cluster.member_id);
+    if (model == nullptr || (node.witness && !node.addresses.empty()) || model->addresses.empty() ||
         node.addresses.contains(model->addresses.front().link)) {
         return {};
     }

@@ -47,7 +47,7 @@ struct ClusterInfo {
                                         const totem::config::ResolvedConfig& config);
 
 // For the cluster's first network: the host name's address, unless another address of this host
-// shares a subnet with the member and that one does not.
+// shares a subnet with the member and that one does not. A witness with any address needs none.
 [[nodiscard]] Result<void> add_default_address(Context& context, const ClusterInfo& cluster,
                                                NewNode& node);
 

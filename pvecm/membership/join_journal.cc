@@ -17,7 +17,7 @@ Result<Message> read_join_journal(const std::string& path) {
     }
     const auto text = read_text(path);
     const auto journal = text ? Message::decode(*text) : std::nullopt;
-    if (!journal || journal->text("format") != "1") {
+    if (!journal || journal->text("format") != join_journal_format(*journal)) {
         return std::unexpected{"cannot read the progress of an earlier join in '" + path +
                                "'. Remove that file"};
     }

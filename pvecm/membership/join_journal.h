@@ -2,7 +2,8 @@
 //
 // It is a Message with the request for the member, and with these fields:
 //
-//     format            "1". Other releases skip the fields that they do not know.
+//     format            "1". Other releases skip the fields that they do not know. A witness's has
+//                       "2", which release 0.13.0 refuses: it would list the node without its mark.
 //     cluster, host     the cluster's name, and the member that was asked
 //     key_path          where the cluster's key goes
 //     backup            the directory for the node's state from before the join
@@ -29,6 +30,10 @@
 #include "pvecm/remote/message.h"
 
 namespace pvecm::membership {
+
+[[nodiscard]] inline std::string join_journal_format(const Message& journal) {
+    return journal.has("witness") ? "2" : "1";
+}
 
 // Empty if there is none.
 [[nodiscard]] Result<Message> read_join_journal(const std::string& path);

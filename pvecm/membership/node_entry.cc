@@ -105,7 +105,7 @@ Result<void> check_distinct(Host& host, const NodeConfig& other, const NewNode& 
 }
 
 bool same_entry(Host& host, const NodeConfig& listed, const NewNode& node) {
-    return name_in_list(listed) == node.name &&
+    return name_in_list(listed) == node.name && listed.witness == node.witness &&
            node.votes.value_or(listed.quorum_votes) == listed.quorum_votes &&
            std::ranges::all_of(listed.addresses, [&](const auto& address) {
                const auto given = node.addresses.find(address.link);
@@ -153,14 +153,22 @@ std::uint32_t id_of(Host& host, const ClusterConfig& config, const NodeConfig& n
     return v4 == found.end() ? 0 : v4->v4_value() & mask;
 }
 
+const NodeConfig& model_entry(const ClusterConfig& config, std::uint32_t preferred) {
+    return *std::ranges::min_element(config.nodes, {}, [preferred](const NodeConfig& node) {
+        return std::pair{node.witness, node.nodeid != preferred};
+    });
+}
+
 Result<Placement> place_node(Host& host, const ClusterConfig& config, const NewNode& node,
                              bool accept_listed) {
     if (config.nodes.empty() || config.nodes_are_members) {
         return std::unexpected<std::string>{
             "the cluster's corosync.conf has no nodelist: add one first"};
     }
-    auto done = check_networks(host, config.nodes.front(), node);
-    done = done ? check_own_addresses(host, config.nodes.front(), node) : done;
+    auto done = check_networks(host, model_entry(config), node);
+    const bool may_repeat =
+        node.witness && config.totem.transport == totem::config::Transport::kKnet;
+    done = done && !may_repeat ? check_own_addresses(host, model_entry(config), node) : done;
     const NodeConfig* listed = nullptr;
     std::map<std::uint32_t, std::string> taken;
     for (const NodeConfig& other : config.nodes) {
@@ -228,6 +236,9 @@ void add_entry(ConfigEditor& editor, const ClusterConfig& config, const NewNode&
                                              {"quorum_votes", std::to_string(votes)}};
     for (const auto& [network, text] : node.addresses) {
         keys.push_back({totem::text("ring{}_addr", network), text});
+    }
+    if (node.witness) {
+        keys.push_back({"witness", "yes"});
     }
     editor.add_node(keys);
     if (assumes_knet(config)) {

@@ -20,12 +20,18 @@ struct NewNode {
     std::optional<std::uint32_t> votes = {};           // default: 1
     std::map<unsigned, std::string> addresses = {};    // by network; numeric or host names
     std::map<unsigned, std::uint8_t> priorities = {};  // by network, where the options give one
+    bool witness = false;
 };
 
 struct Placement {
     std::uint32_t id = 0;
     bool listed = false;  // the list has this very entry already
 };
+
+// The entry whose addresses show the cluster's networks: that of `preferred` or the first, but no
+// witness's if there is another. The list must not be empty.
+[[nodiscard]] const totem::config::NodeConfig& model_entry(
+    const totem::config::ClusterConfig& config, std::uint32_t preferred = 0);
 
 // Where `node` goes in the list. `accept_listed` allows a node that is listed with the same values.
 [[nodiscard]] totem::Result<Placement> place_node(Host& host,

@@ -10,6 +10,7 @@
 #include "pvecm/change/staged_change.h"
 #include "pvecm/membership/node_list.h"
 #include "pvecm/membership/udp_probe.h"
+#include "pvecm/membership/witness.h"
 #include "pvecm/sleep/sleep_change.h"
 #include "totem/core/text.h"
 #include "totem/process/wait_until.h"
@@ -24,6 +25,7 @@ constexpr std::chrono::minutes kJoinStepTimeout{5};
 // The request comes from another machine, and its values go into corosync.conf.
 Result<NewNode> node_of_request(const Message& request) {
     NewNode node{request.text("name")};
+    node.witness = request.has("witness");
     bool valid = is_node_name(node.name);
     for (const auto& [field, value] :
          {std::pair{"nodeid", &node.id}, std::pair{"votes", &node.votes}}) {
@@ -44,6 +46,18 @@ Result<NewNode> node_of_request(const Message& request) {
         return std::unexpected<std::string>{"the request has an invalid name, address or number"};
     }
     return node;
+}
+
+// The answer to the question of a witness may have taken long.
+Result<void> check_for_witnesses(Context& context, const Message& request) {
+    const auto file = read_shared_config(context);
+    if (file && !request.has("hides_witnesses") && !witnesses_in(file->text).empty()) {
+        return std::unexpected{
+            "the cluster has a witness, and the new node's Quorate is too old for that. Upgrade "
+            "it"};
+    }
+    return request.has("witness") ? check_witness_may_join(context, request.text("name"))
+                                  : Result<void>{};
 }
 
 // It takes the cluster's lock itself, and so precedes the Admission.
@@ -153,6 +167,9 @@ class Admission {
                                          : draft.error()};
         }
         add_entry(draft->editor(), draft->config(), node_, placement_.id);
+        if (node_.witness) {
+            keep_follow_quorum(context_, draft->editor());
+        }
         const auto preview = draft->preview();
         if (!preview) {
             return std::unexpected{preview.error()};
@@ -203,6 +220,9 @@ Message to_message(const NewNode& node) {
     }
     if (node.votes) {
         message.set("votes", std::to_string(*node.votes));
+    }
+    if (node.witness) {
+        message.set("witness", "1");
     }
     for (const auto& [network, text] : node.addresses) {
         message.set(totem::text("ring{}", network), text);
@@ -261,7 +281,10 @@ Reply answer_join(Context& context, const Message& request, Channel& caller) {
     if (!node) {
         return std::unexpected{node.error()};
     }
-    if (const auto done = make_room_for(context, *node); !done) {
+    if (const auto done = check_for_witnesses(context, request).and_then([&] {
+            return make_room_for(context, *node);
+        });
+        !done) {
         return std::unexpected{done.error()};
     }
     Admission admission(context, std::move(*node));

@@ -2,8 +2,8 @@
 //
 //   cluster-info   -> config, nodeid, time (ms since 1970), release, offline:ID for each node
 //                  that is no member, and device_silent unless a device votes for all members
-//   join           name, nodeid, votes, ringN, resume, force -> config (as it will be), nodeid,
-//                  listed. Writes nothing, but holds the lock for these steps:
+//   join           name, nodeid, votes, ringN, witness, hides_witnesses, resume, force -> config
+//                  (as it will be), nodeid, listed. Writes nothing, but holds the lock for these:
 //     probe          token -> silent (the digits of the networks on which nothing arrived)
 //     commit         -> config, key, and the certificates of a quorum device that votes. The node
 //                    is listed, and the members have reloaded

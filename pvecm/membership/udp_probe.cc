@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstring>
+#include <map>
 #include <netinet/in.h>
 #include <string_view>
 #include <sys/socket.h>
@@ -86,7 +87,6 @@ class ProbedPath {
     }
 
     [[nodiscard]] bool received() const { return received_; }
-    [[nodiscard]] unsigned network() const { return static_cast<unsigned>(link_.number); }
 
   private:
     totem::config::ResolvedLink link_;
@@ -94,6 +94,21 @@ class ProbedPath {
     bool received_ = false;
     bool confirmed_ = false;
 };
+
+// The positions of the links on which a witness at either end has the same address as at `link`.
+std::vector<std::size_t> links_of_path(const totem::config::ResolvedConfig& config,
+                                       totem::NodeId peer, std::size_t link) {
+    std::vector<std::size_t> links;
+    for (std::size_t other = 0; other < config.links.size(); ++other) {
+        if (other == link || std::ranges::any_of(config.nodes, [&](const auto& node) {
+                return node.witness && (node.id == peer || node.id == config.self) &&
+                       node.addresses[other] == node.addresses[link];
+            })) {
+            links.push_back(other);
+        }
+    }
+    return links;
+}
 
 }  // namespace
 
@@ -103,24 +118,32 @@ totem::Result<std::vector<unsigned>> silent_networks(const totem::config::Resolv
     if (other == config.nodes.end()) {
         return std::unexpected{totem::text("node {} is not listed", totem::raw(peer))};
     }
-    std::vector<ProbedPath> paths;
+    std::map<std::size_t, ProbedPath> paths;  // by the position of the link
     for (std::size_t i = 0; i < config.links.size(); ++i) {
         const IpAddress& address = other->addresses[i];
-        if (!address.is_unspecified() && !paths.emplace_back(config.links[i]).open(address)) {
-            return std::unexpected{
-                totem::text("ring{}: cannot send UDP from {} to {} - {}", paths.back().network(),
-                            config.links[i].local.to_string(), address.to_string(),
-                            std::generic_category().message(errno))};
+        if (ProbedPath path(config.links[i]); !address.is_unspecified() && path.open(address)) {
+            paths.emplace(i, std::move(path));
+        } else if (const int error = errno;
+                   !address.is_unspecified() && links_of_path(config, peer, i).size() == 1) {
+            return std::unexpected{totem::text(
+                "ring{}: cannot send UDP from {} to {} - {}",
+                static_cast<unsigned>(config.links[i].number), config.links[i].local.to_string(),
+                address.to_string(), std::generic_category().message(error))};
         }
     }
     const auto all_confirmed = [&] {
-        return std::ranges::count_if(paths, [&](auto& path) { return !path.exchange(token); }) == 0;
+        return std::ranges::count_if(paths,
+                                     [&](auto& path) { return !path.second.exchange(token); }) == 0;
     };
     static_cast<void>(totem::process::wait_until(all_confirmed, std::chrono::seconds{2}));
+    const auto has_received = [&paths](std::size_t link) {
+        return paths.contains(link) && paths.at(link).received();
+    };
     std::vector<unsigned> silent;
-    for (const ProbedPath& path : paths) {
-        if (!path.received()) {
-            silent.push_back(path.network());
+    for (std::size_t i = 0; i < config.links.size(); ++i) {
+        if (!other->addresses[i].is_unspecified() &&
+            std::ranges::none_of(links_of_path(config, peer, i), has_received)) {
+            silent.push_back(static_cast<unsigned>(config.links[i].number));
         }
     }
     return silent;

@@ -13,7 +13,8 @@
 
 namespace pvecm::membership {
 
-// The numbers of the networks on which nothing arrived from `peer` within two seconds.
+// The numbers of the networks on which nothing arrived from `peer` within two seconds. Those on
+// which a witness repeats one address are one path, which is as good as the best of them.
 [[nodiscard]] totem::Result<std::vector<unsigned>> silent_networks(
     const totem::config::ResolvedConfig& config, totem::NodeId peer, const std::string& token);
 

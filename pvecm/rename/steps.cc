@@ -12,6 +12,7 @@
 #include "pvecm/guests/text.h"
 #include "pvecm/history/file_lock.h"
 #include "pvecm/membership/local_state.h"
+#include "pvecm/membership/witness.h"
 #include "pvecm/rename/host_files.h"
 #include "pvecm/rename/mentions.h"
 #include "pvecm/rename/node_files.h"
@@ -191,6 +192,7 @@ Result<void> do_steps(Context& context, const Request& request, StagedChange& ch
                                             : drop_name_on_host(context, *request.view);
         done = done ? change.run() : done;
     }
+    done = done ? membership::make_witness_certificate(context, request.to) : done;
     if (done && changes_hosts(context, request)) {
         const std::string path = hosts_path(context);
         done = totem::host::replace_config_file(path, new_hosts_text(text_or_empty(path), request),

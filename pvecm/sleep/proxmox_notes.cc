@@ -12,6 +12,7 @@
 #include "pvecm/remote/node_login.h"
 #include "totem/core/parse_number.h"
 #include "totem/core/text.h"
+#include "totemctl/health/mount_probe.h"
 
 namespace pvecm {
 
@@ -115,6 +116,14 @@ std::optional<bool> resolves_on(Context& context, const SleepState& state, totem
     return status == 0 || status == kNotFound ? std::optional(status == 0) : std::nullopt;
 }
 
+// Those of `nodes` that are online, and no witnesses.
+reconfig::change::Nodes proxmox_nodes(const SleepState& state, reconfig::change::Nodes nodes) {
+    std::erase_if(nodes, [&state](totem::NodeId node) {
+        return state.file.config().nodes.at(state.positions.at(node)).witness;
+    });
+    return state.seen.online(std::move(nodes));
+}
+
 // Empty if `node` resolves the name of every sleeper.
 std::string lookup_note(Context& context, const SleepState& state, totem::NodeId node) {
     const std::string& host = state.names.at(node);
@@ -155,13 +164,32 @@ std::vector<std::string> shutdown_notes(const Context& context, const std::strin
     return notes;
 }
 
-std::vector<std::string> name_lookup_notes(Context& context, const SleepState& state) {
+std::vector<std::string> witness_lookup_notes(Context& context, const std::string& name) {
     std::vector<std::string> notes;
-    // Every Proxmox VE cluster has this file, under pmxcfs and under cfsd.
-    if (!mount_has(context, "pve-root-ca.pem")) {
+    const auto state = SleepState::read(context);
+    if (!state || !mount_has(context, totemctl::health::kProxmoxAuthority)) {
         return notes;
     }
-    const reconfig::change::Nodes awake = state.seen.online(state.layout.awake());
+    for (const totem::NodeId node : proxmox_nodes(*state, state->layout.ids())) {
+        const std::string& host = state->names.at(node);
+        if (const auto found = resolves_on(context, *state, node, name); found != true) {
+            notes.push_back(
+                totem::text("{} resolve {}. Unless it can, the page Cluster shows an error there. "
+                            "Add the name to /etc/hosts on {}.",
+                            found ? "Warning: " + host + " cannot"
+                                  : "Could not ask " + host + " over ssh whether it can",
+                            name, host));
+        }
+    }
+    return notes;
+}
+
+std::vector<std::string> name_lookup_notes(Context& context, const SleepState& state) {
+    std::vector<std::string> notes;
+    if (!mount_has(context, totemctl::health::kProxmoxAuthority)) {
+        return notes;
+    }
+    const reconfig::change::Nodes awake = proxmox_nodes(state, state.layout.awake());
     for (const totem::NodeId node : awake) {
         if (state.layout.nodes.at(node).own_votes || awake.size() == 1) {
             notes.push_back(lookup_note(context, state, node));

@@ -12,6 +12,10 @@ namespace pvecm {
 [[nodiscard]] std::vector<std::string> shutdown_notes(const Context& context,
                                                       const std::string& node);
 
+// No node has a witness in /etc/pve/.members. This asks each whether it resolves that name.
+[[nodiscard]] std::vector<std::string> witness_lookup_notes(Context& context,
+                                                            const std::string& name);
+
 // After a reboot, a node has no address for a sleeper in /etc/pve/.members, so Proxmox looks up the
 // name. This asks the keeper, or the only awake member, to do the same. It may take seconds.
 [[nodiscard]] std::vector<std::string> name_lookup_notes(Context& context, const SleepState& state);

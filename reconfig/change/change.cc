@@ -240,7 +240,8 @@ Check Change::check_new_addresses(const Observation& seen) const {
     }
     const LinkId link = current_.stage == Stage::kSpareAdded ? spare_link(*request_.tested_link)
                                                              : *request_.tested_link;
-    Nodes nodes = without(seen.online(current_.layout.ids()), {seen.self});
+    Nodes nodes =
+        without(seen.online(without(current_.layout.ids(), request_.untested)), {seen.self});
     std::erase_if(nodes, [&](NodeId id) { return seen.members.at(id).links.contains(link); });
     return blocked_by(Obstacle::Kind::kUnreached, nodes);
 }

@@ -40,6 +40,8 @@ struct Request {
     // This link gets new addresses. They are tested, and undo() takes them back. If it is the only
     // link, spare_link() carries the ring meanwhile.
     std::optional<LinkId> tested_link = {};
+    // Nodes that are not on its network, and only repeat their address of another link.
+    Nodes untested = {};
     // The layout before an interrupted run gave `from` its untested addresses, if that is known.
     std::optional<Layout> origin = {};
     // Skips all checks. Each step still waits for the members to run the one before.

@@ -191,6 +191,8 @@ ROWS = {
                               done="already in a cluster", works=(1,)),
     "add_that_pauses": Row(ADD_THIRD, DEVICE_IS_PAUSED, with_machine_3, ("pair",), node="3", joins="3",
                            done="already in a cluster", works=(1, 2)),
+    "add_of_a_witness": Row("add node1 -witness -yes", in_conf("witness: yes") + "; " + DEVICE_IS_PAUSED,
+                            with_machine_3, ("pair",), node="3", joins="3", done="already in a cluster", works=(1, 2)),
     "addnode": Row("addnode node4 -nodeid 4 -force " + LINKS, in_conf("node4"), layouts=("three",),
                    stays=("silent", "low_redundancy")),
     "delnode": Row("delnode node{last}", in_conf("node{last}", 0), goes="{last}", done="not a known host"),

@@ -42,6 +42,7 @@ TABLE = {
         Row("rename other", "Rename node1 to other?", "commands/rename.cc"),
         Row("sleep node2", "Put node2 to sleep?", "commands/sleep.cc"),
         Row("add node1 -keep-guests", "Join cluster 'lab'?", "membership/join.cc", node=3),
+        Row("add node1 -witness -force", "root on all nodes. Go on?", "membership/witness.cc", node=3),
     ],
     "cut": [
         Row("expected 1", "Expect 1 vote instead of 2", "commands/expected.cc"),
@@ -84,7 +85,7 @@ class EveryQuestionHasARow(unittest.TestCase):
     def test_by_the_source(self):
         top = pathlib.Path(harness.SOURCE, "pvecm")
         asking = collections.Counter(str(path.relative_to(top)) for path in top.rglob("*.cc")
-                                     for _ in re.findall(r"dialog::(ask|agrees|refusal)\(", path.read_text()))
+                                     for _ in re.findall(r"dialog::(ask|agrees|confirm)\(", path.read_text()))
         self.assertEqual(asking, collections.Counter(row.asked_in for row in ROWS if row.asked_in))
 
     def test_by_the_help(self):

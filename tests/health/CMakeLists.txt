@@ -1,1 +1,1 @@
-quorate_test(health_test causes_test.cc device_test.cc diagnosis_test.cc event_test.cc flaps_test.cc health_test.cc maintenance_test.cc notifier_test.cc recorder_test.cc remedies_test.cc repeats_test.cc sleep_test.cc DEPENDS health_core)
+quorate_test(health_test causes_test.cc device_test.cc diagnosis_test.cc event_test.cc flaps_test.cc health_test.cc maintenance_test.cc notifier_test.cc recorder_test.cc remedies_test.cc repeats_test.cc sleep_test.cc witness_test.cc DEPENDS health_core)

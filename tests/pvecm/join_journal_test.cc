@@ -36,5 +36,13 @@ TEST(JoinJournal, TheLastGuestHasArrivedIfItsStagedFileIsGone) {
     EXPECT_EQ(arrived(fixture, {{kCt, ""}}, false), (Ids{"100", "101"}));
 }
 
+TEST(JoinJournal, ThatOfAWitnessHasAFormatThatOlderReleasesRefuse) {
+    const auto journal =
+        pvecm::membership::read_join_journal("tests/data/released/unfinished-join-witness");
+    ASSERT_TRUE(journal);
+    EXPECT_TRUE(journal->has("witness"));
+    EXPECT_EQ(journal->text("format"), "2");
+}
+
 }  // namespace
 }  // namespace join_journal_test

@@ -141,6 +141,7 @@ std::vector<NodeConfig> build_nodes(const FlatConfig& flat) {
         node.quorum_votes = optional32(flat, path + "quorum_votes").value_or(1);
         node.asleep = flat.text(path + "asleep") == "yes";
         node.own_votes = optional32(flat, path + "own_votes");
+        node.witness = flat.text(path + "witness") == "yes";
         node.addresses = ring_addresses(flat, path);
         nodes.push_back(std::move(node));
     }

@@ -172,6 +172,7 @@ struct NodeConfig {
     std::uint32_t quorum_votes = 1;
     bool asleep = false;                       // off on purpose
     std::optional<std::uint32_t> own_votes{};  // without those that it holds while others sleep
+    bool witness = false;                      // it has no Proxmox VE, and holds no guests
 
     friend bool operator==(const NodeConfig&, const NodeConfig&) = default;
 };

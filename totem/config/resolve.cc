@@ -129,6 +129,7 @@ void Resolver::node(const NodeConfig& given) {
     node.name = given.name;
     node.votes = given.quorum_votes;
     node.pos = given.pos;
+    node.witness = given.witness;
     node.address_text = line_of(node, 0).text;
     out_.nodes.push_back(std::move(node));
 }

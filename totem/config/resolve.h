@@ -72,6 +72,7 @@ struct ResolvedNode {
     std::vector<IpAddress> addresses;
     std::uint32_t votes = 1;
     std::uint32_t pos = 0;
+    bool witness = false;
 };
 
 // One network of the ring.

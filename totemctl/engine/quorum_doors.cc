@@ -30,7 +30,8 @@ void read_map(const Map& map, View& view) {
         if (id) {
             view.listed.push_back(
                 {NodeId{*id}, map.text(node + "name"), map.text(node + "ring0_addr"), votes,
-                 map.text(node + "asleep") == "yes", map.number(node + "own_votes")});
+                 map.text(node + "asleep") == "yes", map.number(node + "own_votes"),
+                 map.text(node + "witness") == "yes"});
         }
     }
     if (!positions.empty() && !map.text("quorum.device.model").empty()) {

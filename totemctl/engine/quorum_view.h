@@ -54,6 +54,7 @@ struct ListedNode {
     std::uint32_t votes = 1;
     bool asleep = false;
     std::optional<std::uint32_t> own_votes = {};  // of a keeper
+    bool witness = false;
 
     friend bool operator==(const ListedNode&, const ListedNode&) = default;
 };

@@ -241,6 +241,7 @@ std::string explanation_json(const Snapshot& snapshot, std::size_t count) {
 nlohmann::ordered_json health_json(const Snapshot& snapshot) {
     return {{"asleep", nodes_json(snapshot, snapshot.facts.sleepers())},
             {"keepers", nodes_json(snapshot, snapshot.facts.keepers())},
+            {"witnesses", nodes_json(snapshot, snapshot.facts.witnesses())},
             {"device_paused", snapshot.facts.device.paused},
             {"device_note", paused_device_note(snapshot)},
             {"files", files_json(snapshot.files, files_advice(snapshot))},

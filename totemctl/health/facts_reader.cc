@@ -181,7 +181,8 @@ class FactsReader {
                               .votes = node.votes,
                               .asleep = node.asleep,
                               .keeper = node.own_votes.has_value(),
-                              .name = node.name};
+                              .name = node.name,
+                              .witness = node.witness};
             snapshot_->names[node.id] = node.name;
         }
         for (const Member& member : view.members) {
@@ -324,7 +325,8 @@ class FactsReader {
              .pmxcfs = {node_ids(status.pmxcfs.running), node_ids(status.pmxcfs.denied),
                         node_ids(status.pmxcfs.stopped), node_ids(status.pmxcfs.quorate)},
              .unknown_requests = status.unknown_requests,
-             .alerts = status.alerts});
+             .alerts = status.alerts,
+             .hides_witnesses = status.hides_witnesses});
         add_disk(node, status.space, true);
         if (node != facts_->self && is_this_host(*sources_)) {
             facts_->replicas.back().mount = {status.mount_fault, status.mount_path};

@@ -26,6 +26,10 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LockFacts, path, age)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(LoginFacts, targets, own_addresses)
 }  // namespace health
 namespace totemctl::health {
+struct WitnessNames {
+    ::health::Nodes unresolved{};
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(WitnessNames, unresolved)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(MountContent, facts, locks, config, config_age)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(PathState, hung, write_error, free, size, lacks_inodes)
 }  // namespace totemctl::health
@@ -142,6 +146,23 @@ MountContent probe_mount(const Sources& sources) {
     const auto no_resolver = [](const std::string&) { return LookUp::result_type{}; };
     logins = read_or(logins, [&] { return find_targets(no_resolver); });
     return read_or(logins, [&] { return find_targets(look_up); });
+}
+
+::health::Nodes probe_witness_names(const Sources& sources, const ::health::Facts& facts) {
+    const ::health::Nodes witnesses = facts.witnesses();
+    if (witnesses.empty() || ::health::contains(witnesses, facts.self) ||
+        facts.host.mount.bytes_max == 0) {
+        return {};
+    }
+    return read_or(WitnessNames{},
+                   [&] {
+                       const bool needed =
+                           ::access((sources.mount() + '/' + kProxmoxAuthority).c_str(), F_OK) == 0;
+                       return WitnessNames{facts.where([needed](const ::health::NodeFacts& node) {
+                           return needed && node.witness && totem::host::look_up(node.name).empty();
+                       })};
+                   })
+        .unresolved;
 }
 
 PathState probe_path(const std::string& path) {

@@ -35,6 +35,13 @@ struct MountContent {
                                                 const std::map<totem::NodeId, std::string>& names,
                                                 const ::health::Settings& ring);
 
+// Every cluster with Proxmox VE has this file in /etc/pve.
+inline constexpr const char* kProxmoxAuthority = "pve-root-ca.pem";
+
+// The witnesses whose names do not resolve on this node of such a cluster. None without an answer.
+[[nodiscard]] ::health::Nodes probe_witness_names(const Sources& sources,
+                                                  const ::health::Facts& facts);
+
 struct PathState {
     bool hung = false;
     int write_error = 0;    // an errno

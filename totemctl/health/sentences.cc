@@ -343,6 +343,9 @@ std::string Sentences::quorum() const {
     if (!snapshot.facts.sleepers().empty()) {
         text += " Asleep: " + names(snapshot.facts.sleepers()) + '.';
     }
+    if (!snapshot.facts.witnesses().empty()) {
+        text += " Witness: " + names(snapshot.facts.witnesses()) + '.';
+    }
     if (!snapshot.facts.keepers().empty()) {
         text += " Keeper: " + names(snapshot.facts.keepers()) + '.';
     }

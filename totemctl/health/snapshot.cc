@@ -168,6 +168,8 @@ Snapshot SnapshotSource::take() {
         }
     }
     read_facts(sources_, snapshot);
+    join_repeated_paths(snapshot.facts);
+    snapshot.facts.host.unresolved = probe_witness_names(sources_, snapshot.facts);
     read_unfinished_join(sources_, snapshot.facts);
     if (options_.check_starts && is_this_host(sources_)) {
         check_starts(snapshot);

@@ -132,6 +132,14 @@ std::string sleep_block(const Snapshot& snapshot) {
     return rows.empty() ? "" : heading("Sleeping nodes") + rows;
 }
 
+std::string witness_block(const Snapshot& snapshot) {
+    Lines names;
+    for (const totem::NodeId node : snapshot.facts.witnesses()) {
+        names.push_back(Sentences(snapshot).name(node));
+    }
+    return names.empty() ? "" : heading("Members without Proxmox VE") + row("Witness", names);
+}
+
 ::health::DeviceFacts repairable_device(const Snapshot& snapshot) {
     ::health::DeviceFacts device = snapshot.facts.device;
     device.follows_rule = can_repair_device(snapshot.facts);
@@ -210,7 +218,7 @@ std::string status_blocks(const Snapshot& snapshot) {
     for (const Finding& finding : snapshot.health.warnings) {
         warnings.push_back(&finding);
     }
-    return sleep_block(snapshot) + paused_device_block(snapshot) +
+    return witness_block(snapshot) + sleep_block(snapshot) + paused_device_block(snapshot) +
            list_block(say, "Problems", problems) + list_block(say, "Warnings", warnings) +
            list_block(say, "Configuration is not in use", unused_config) +
            (is_unwritable(snapshot.files) ? read_only_block(snapshot) : "") + saved;

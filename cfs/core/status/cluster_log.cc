@@ -114,11 +114,13 @@ void ClusterLog::resend_all() {
     unsent_ = entries_.size();
 }
 
-std::string ClusterLog::text(std::size_t count, std::string_view user) const {
+std::string ClusterLog::text(std::size_t count, std::string_view user,
+                             std::span<const std::string> hidden) const {
     std::string text = "{\n\"data\": [";
     std::size_t shown = 0;
     for (auto each = entries_.rbegin(); each != entries_.rend() && shown < count; ++each) {
-        if (user.empty() || each->first.user == user) {
+        if ((user.empty() || each->first.user == user) &&
+            !std::ranges::contains(hidden, each->first.node)) {
             text.append(shown++ == 0 ? "\n" : ",\n").append(log_line(each->first));
         }
     }

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -54,7 +55,9 @@ class ClusterLog {
     void resend_all();
 
     // The content of .clusterlog: at most `count` entries, newest first. Empty `user`: of all.
-    [[nodiscard]] std::string text(std::size_t count, std::string_view user) const;
+    // It leaves out those of the nodes in `hidden`.
+    [[nodiscard]] std::string text(std::size_t count, std::string_view user,
+                                   std::span<const std::string> hidden = {}) const;
 
   private:
     void insert(const LogEntry& entry, bool unsent);

@@ -29,7 +29,7 @@ Errno ApiBackend::set_status(std::string_view key, std::string_view data) {
 }
 
 std::string ApiBackend::status(std::string_view node, std::string_view key) {
-    return published_->shared_status().value(published_->cluster(), node, key);
+    return published_->shared_status().value(published_->cluster().without_witnesses(), node, key);
 }
 
 void ApiBackend::add_log_entry(LogEntry entry) {
@@ -43,8 +43,7 @@ void ApiBackend::add_log_entry(LogEntry entry) {
 }
 
 std::string ApiBackend::log_text(std::size_t count, std::string_view user) {
-    return published_->shared_status().use(
-        [&](const StatusStore& store) { return store.log.text(count, user); });
+    return published_->log_text(count, user);
 }
 
 }  // namespace cfs

@@ -311,6 +311,7 @@ control::State ControlThread::state(const Status& status) const {
     state.mount_fault = mount.fault.empty() && options_.mount_hangs() ? "hung" : mount.fault;
     state.mount_path = mount.path;
     state.holds_readers = options_.holds_readers();
+    state.hides_witnesses = true;
     for (const auto& side : status.sides) {
         state.sides.push_back(node_numbers(side.nodes));
         state.holders.push_back(totem::raw(side.holder));
