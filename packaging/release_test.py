@@ -1,4 +1,4 @@
-"""packaging/release in a small repository, with a stand-in for build-deb."""
+"""packaging/release in a small repository, with stand-ins for build-deb and apt-source."""
 
 import shutil
 import subprocess
@@ -10,8 +10,12 @@ BUILD_DEB = """#!/bin/sh -e
 cd "$(dirname "$0")/.."
 test ! -e .git
 test ! -e "fails-on-$2"
-mkdir -p "build/$2"
-for package in quorate quorate-totemd; do echo "$package" >"build/$2/${package}_$2.deb"; done
+mkdir -p "build/$2${3#-}"
+for package in quorate quorate-totemd; do echo "$package" >"build/$2${3#-}/${package}_$2${3#-}.deb"; done
+"""
+APT_SOURCE = """#!/bin/sh -e
+[ "$1" = good ] || { echo "no key $1" && exit 1; }
+[ $# = 1 ] || { mkdir "$2" && folder=$2 && shift 2 && cp "$@" "$folder"; }
 """
 
 
@@ -25,6 +29,7 @@ class Release(unittest.TestCase):
         (self.tree / "tests/release").mkdir(parents=True)
         shutil.copy(Path(__file__).resolve().parent.parent / "tests/release/results.py", self.tree / "tests/release")
         (self.tree / "packaging/build-deb").write_text(BUILD_DEB)
+        (self.tree / "packaging/apt-source").write_text(APT_SOURCE)
         self.commit("git init -q; chmod +x packaging/*; echo /build >.gitignore;"
                     "echo 'project(quorate VERSION 1.2.3 LANGUAGES CXX)' >CMakeLists.txt")
 
@@ -38,10 +43,21 @@ class Release(unittest.TestCase):
         self.shell(script + "; git add .; git -c user.name=test -c user.email=test commit -qm test")
 
     def test_one_folder_has_all_files_and_is_never_overwritten(self):
-        self.shell("packaging/release")
-        self.assertEqual(self.shell("cd build/quorate-1.2.3; sha256sum -c SHA256SUMS").count(": OK"), 5)
+        self.assertIn("No apt source was made", self.shell("packaging/release"))
+        self.assertEqual(self.shell("cd build/quorate-1.2.3; sha256sum -c SHA256SUMS").count(": OK"), 9)
         self.assertIn("quorate-1.2.3/CMakeLists.txt", self.shell("tar -tf build/*/quorate-1.2.3.tar.gz"))
         self.assertIn("exists", self.shell("packaging/release", 1))
+
+    def test_with_a_key_all_packages_go_into_the_source(self):
+        self.shell("packaging/release --key good out")
+        self.assertEqual(sorted(self.shell("ls out/apt").split()), sorted(
+            f"{package}_{suite}{arch}.deb" for package in ("quorate", "quorate-totemd")
+            for suite in ("bookworm", "trixie") for arch in ("", "-arm64")))
+
+    def test_a_bad_key_is_refused_before_the_builds(self):
+        self.commit("touch fails-on-bookworm")
+        self.assertIn("no key bad", self.shell("packaging/release --key bad", 1))
+        self.assertIn("usage", self.shell("packaging/release --key", 1))
 
     def commit_results(self, version, *lines):
         head = self.shell("git rev-parse --short=8 HEAD").strip()
