@@ -240,7 +240,7 @@ install_package() {
         show_plan
         confirm
         prepare_nodes
-        ((${#turns[@]} == 0)) || note_command "install $(printf %q "$(realpath "$package_file")")$(
+        ((${#turns[@]} == 0)) || note_command "install $(printf %q "${package_name:-$(realpath "$package_file")}")$(
             [[ $with_cfsd == no ]] || echo ' --cfsd')" "${fact[${nodes[0]}.id]-}"
         take_turns
     fi

@@ -5,6 +5,7 @@
 # shellcheck disable=SC2034 # the other parts read them
 {
     declare command package_file with_cfsd only_this confirmed # from the command line
+    declare package_name # if that gave a name instead of a file
     declare -a without
 
     declare usr     # the directory above this command's sbin and share

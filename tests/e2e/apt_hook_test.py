@@ -56,5 +56,42 @@ class AptHook(unittest.TestCase):
         self.assertEqual(self.install("corosync-qdevice", "transport: knet\n"), (0, ""))
 
 
+class Upgrade(unittest.TestCase):
+    """Of quorate 2, with stand-ins for what the node says of itself."""
+
+    write = AptHook.write
+
+    def upgrade(self, services, version=3, can_go=False, quorum=True, in_turn=False):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.write("hook", (PACKAGING / "scripts/apt-hook").read_text())
+        self.write("usr/share/quorate/functions", "runs() { true; }; dpkg-query() { echo 2; }")
+        self.write("usr/share/quorate/move/node/way-back.sh", "")
+        self.write("usr/share/quorate/move/node.sh", f"""state={self.root}; cmap() {{ echo 7; }}
+            service_facts() {{ printf '%s=yes\\n' {services}; }}; has_quorum() {{ {str(quorum).lower()}; }}
+            timeout() {{ echo "asked $*"; {str(can_go).lower()}; }}""")
+        if in_turn:
+            self.write("unfinished", "")
+        self.write("new/DEBIAN/control", f"Package: quorate\nVersion: {version}\nArchitecture: all\n"
+                                         "Maintainer: none\nDescription: a stand-in\n")
+        file = self.root / "quorate_all.deb"
+        subprocess.run(["dpkg-deb", "--build", self.root / "new", file], check=True, capture_output=True)
+        done = subprocess.run(["bash", self.root / "hook"], input=f"{file}\n", capture_output=True, text=True,
+                              timeout=900)
+        return done.returncode, done.stderr
+
+    def test_it_is_held_back_if_a_node_would_be_reset_or_fenced(self):
+        for services, reason in (("ha_runs ha_resources", "HA runs. asked 60 totemctl explain --without 7"),
+                                 ("pacemaker", "Pacemaker runs."), ("lockspaces", "Unmount GFS2")):
+            status, said = self.upgrade(services, can_go=services == "lockspaces")
+            self.assertEqual((status, reason in said, "quorate-move install quorate" in said), (1, True, True), said)
+
+    def test_otherwise_it_passes_in_silence(self):
+        for services in "ha_runs", "ha_resources", "ha_disarmed ha_resources", "pacemaker ignores_quorum":
+            self.assertEqual(self.upgrade(services), (0, ""), services)
+        for options in {"can_go": True}, {"quorum": False}, {"in_turn": True}, {"version": 2}, {"version": 1}:
+            self.assertEqual(self.upgrade("ha_runs ha_resources", **options), (0, ""), options)
+        self.assertEqual(self.upgrade("pacemaker lockspaces", can_go=True), (0, ""))
+
+
 if __name__ == "__main__":
     unittest.main()
