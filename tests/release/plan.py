@@ -17,7 +17,7 @@ from unit import ALL_PROCESSORS, ALONE, ONE_PROCESSOR, THROUGH_CTEST, WAITS, Uni
 
 FULL = {"QUORATE_FULL": "1"}
 SUITES = ["bookworm", "trixie"]
-PACKAGE_TESTS = ["package", "move", "one_command", "handover", "pcs", "trial"]  # as in packaging/package_test
+PACKAGE_TESTS = ["package", "move", "one_command", "handover", "pcs", "trial", "from_apt"]  # as in package_test
 # With a filter that leaves out the cases that QUORATE_FULL does not change.
 DEEP_SEARCHES = {
     "reconfig_explorer_test": "-ConfigExplorer.TwoNodes:ConfigExplorer.TwoNodesAndASpare:"
@@ -82,6 +82,8 @@ def preparations() -> list[Unit]:
         Unit(PLANTED, ["tests/mutants/run", "-n"], ALL_PROCESSORS),
         Unit(PACKAGE, ["env", "DPKG_DEB_COMPRESSOR_TYPE=none", "packaging/build-deb", "--from", "build"]),
         *(Unit(f"prepare/{suite}", ["packaging/build-deb", "--suite", suite], ALL_PROCESSORS) for suite in SUITES),
+        *(Unit(f"prepare/{suite}-arm64", ["packaging/build-deb", "--suite", suite, "--arm64"], ALL_PROCESSORS)
+          for suite in SUITES),
         *(Unit(name, ["env", "CMAKE_BUILD_PARALLEL_LEVEL=1", "tests/support/build-released", "--for-tests", commit])
           for name, commit in releases().items()),
     ]
@@ -221,6 +223,8 @@ def part_packages() -> Iterator[Unit]:
     for suite in SUITES:
         yield Unit(f"packages/{suite}/apt-install", ["packaging/package_test", "--install", suite],
                    needs=[f"prepare/{suite}"])
+        yield Unit(f"packages/{suite}/arm64", ["packaging/package_test", "--arm64", suite],
+                   needs=[f"prepare/{suite}-arm64"])
     yield Unit("packages/dist-upgrade", ["packaging/package_test", "--dist-upgrade"],
                needs=[f"prepare/{suite}" for suite in SUITES])
     yield Unit("packages/fresh-machine-to-the-end", stage("long-fresh-machine"), ALONE)
