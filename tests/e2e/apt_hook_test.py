@@ -66,7 +66,8 @@ class Upgrade(unittest.TestCase):
         self.write("hook", (PACKAGING / "scripts/apt-hook").read_text())
         self.write("usr/share/quorate/functions", "runs() { true; }; dpkg-query() { echo 2; }")
         self.write("usr/share/quorate/move/node/way-back.sh", "")
-        self.write("usr/share/quorate/move/node.sh", f"""state={self.root}; cmap() {{ echo 7; }}
+        self.write("usr/share/quorate/move/node.sh", f""". '{PACKAGING}/move/node.sh'
+            state={self.root}; cmap() {{ echo 7; }}
             service_facts() {{ printf '%s=yes\\n' {services}; }}; has_quorum() {{ {str(quorum).lower()}; }}
             timeout() {{ echo "asked $*"; {str(can_go).lower()}; }}""")
         if in_turn:
