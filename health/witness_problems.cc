@@ -57,7 +57,8 @@ void check_releases(const Facts& facts, const Nodes& witnesses, Findings& found)
     for (const ReplicaFacts& replica : facts.replicas) {
         const auto is_newer_node = [&](const ReplicaFacts& other) {
             return !contains(witnesses, other.node) &&
-                   ::strverscmp(other.release.c_str(), replica.release.c_str()) > 0;
+                   (::strverscmp(other.release.c_str(), replica.release.c_str()) > 0 ||
+                    (other.hides_witnesses && !replica.hides_witnesses));
         };
         if (replica.release.empty()) {
             continue;

@@ -56,6 +56,10 @@ Result<Survey> plan_survey(Context& context, const Values& values,
         networks = named_networks(machines, *subnets);
     } else if (cluster.resolved) {
         networks = cluster_networks(machines, *cluster.resolved);
+        if (networks && networks->size() < cluster.resolved->links.size()) {
+            context.err << "Only the links that the witness is on are tested. To test the others, "
+                           "repeat this without it.\n";
+        }
     }
     if (!networks) {
         return std::unexpected{networks.error()};

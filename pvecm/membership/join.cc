@@ -85,8 +85,9 @@ LocalState Join::local_state() const {
 
 Result<void> Join::run() {
     auto done = load_journal();
-    done =
-        done && options_.node.witness ? check_may_be_witness(context_, options_.keep_guests) : done;
+    if (done && options_.node.witness) {
+        done = check_may_be_witness(context_, options_.node, options_.keep_guests);
+    }
     done = !done || journal_.has("cluster") ? done : check_before_login();
     done = done ? log_in() : done;
     done = done ? resume_or_begin() : done;
@@ -174,7 +175,8 @@ Result<void> Join::save_journal() { return save_join_journal(context_, journal_)
 
 // Before ssh asks for a password.
 Result<void> Join::check_before_login() {
-    Problems problems = old_state_problems(context_, options_.keep_guests);
+    // A witness runs no guests. Any that it has are a copy from an earlier cluster.
+    Problems problems = old_state_problems(context_, options_.keep_guests || options_.node.witness);
     const Problems addresses = address_problems(context_, options_.node);
     problems.insert(problems.end(), addresses.begin(), addresses.end());
     return judge(context_, problems, options_.force && addresses.empty());
@@ -258,7 +260,7 @@ Result<void> Join::start_from_own_files() {
     }
     journal_.set("backup", local_state().new_backup_path("before-join"));
     auto done = save_journal();
-    if (!done || journal_.has("keep_guests")) {
+    if (!done || journal_.has("keep_guests") || options_.node.witness) {
         return done;
     }
     if (!options_.keep_guests) {

@@ -64,10 +64,14 @@ bool has_proxmox(const Context& context) {
 
 }  // namespace
 
-Result<void> check_may_be_witness(const Context& context, bool keep_guests) {
+Result<void> check_may_be_witness(const Context& context, const NewNode& node, bool keep_guests) {
     if (has_proxmox(context)) {
         return std::unexpected{
             "this machine has Proxmox VE, so it cannot be a witness. Leave out -witness"};
+    }
+    if (node.votes.value_or(1) != 1) {
+        return std::unexpected{
+            "a witness has one vote, so that the nodes keep quorum without it. Leave out -votes"};
     }
     if (keep_guests) {
         return std::unexpected{"a witness holds no guests, so -keep-guests cannot take them along"};
@@ -76,9 +80,13 @@ Result<void> check_may_be_witness(const Context& context, bool keep_guests) {
 }
 
 Result<void> confirm_trust(Context& context) {
-    return dialog::confirm(
-        context, {"This machine will hold the cluster's key and all of /etc/pve, including priv.\n"
-                  "Whoever has root on it, or its disk, can become root on all nodes. Go on?"});
+    const std::string risk =
+        "This machine will hold the cluster's key and all of /etc/pve, including priv.\n"
+        "Whoever has root on it, or its disk, can become root on all nodes.";
+    if (context.caller.kind == dialog::Caller::Kind::kScript) {
+        context.err << risk << '\n';
+    }
+    return dialog::confirm(context, {risk + " Go on?"});
 }
 
 void announce_witness(Context& context, RemoteHost& member, const std::string& name) {
@@ -202,6 +210,16 @@ std::vector<totem::config::Problem> witness_problems(const Context& context,
     for (const std::string& name : witnesses) {
         if (!std::ranges::contains(witnesses_in(accepted), name)) {
             lines.push_back(guests_of_witness_text(context, name));
+        }
+    }
+    const auto file = totem::config::parse(text, file_name).draft;
+    for (const std::string& name : witnesses_in(read_text(context.config.path()).value_or(""))) {
+        if (file && std::ranges::any_of(file->nodes, [&name](const auto& node) {
+                return !node.witness && renaming::short_name(node.name) == name;
+            })) {
+            lines.push_back(name +
+                            " lacks its line 'witness: yes', so HA would move guests there. To "
+                            "make it a node, run 'pvecm leave' there, and add it again");
         }
     }
     if (!witnesses.empty() &&

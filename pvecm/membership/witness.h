@@ -18,7 +18,8 @@
 namespace pvecm::membership {
 
 // On the joining node.
-[[nodiscard]] Result<void> check_may_be_witness(const Context& context, bool keep_guests);
+[[nodiscard]] Result<void> check_may_be_witness(const Context& context, const NewNode& node,
+                                                bool keep_guests);
 [[nodiscard]] Result<void> confirm_trust(Context& context);
 void announce_witness(Context& context, RemoteHost& member, const std::string& name);
 // Whether it can be a witness, or else a node, of the member's cluster.
@@ -39,8 +40,8 @@ void keep_follow_quorum(const Context& context, totem::config::ConfigEditor& edi
 
 // The directory names of the witnesses in that corosync.conf.
 [[nodiscard]] std::vector<std::string> witnesses_in(const std::string& text);
-// Marks on nodes that have guests, and a missing files_follow_quorum. Witnesses that `accepted`
-// has too are not examined.
+// Marks on nodes that have guests, marks that are dropped, and a missing files_follow_quorum. The
+// guests of witnesses that `accepted` has too are not looked for.
 [[nodiscard]] std::vector<totem::config::Problem> witness_problems(const Context& context,
                                                                    const std::string& text,
                                                                    const std::string& file_name,

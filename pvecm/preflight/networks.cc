@@ -1,6 +1,7 @@
 #include "pvecm/preflight/networks.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -55,6 +56,24 @@ totem::Result<Network> network_in(std::span<const Machine> machines, const Subne
     return network;
 }
 
+// Whether `own` has a witness's address, which `link` only repeats. Of the links with that address,
+// the witness is on the first where it shares a subnet with another node, or else on the first.
+bool only_repeats(const HostInterface& own, const totem::config::ResolvedConfig& cluster,
+                  std::size_t link) {
+    const auto witness = std::ranges::find_if(cluster.nodes, [&](const auto& node) {
+        return node.witness &&
+               node.addresses.at(link).without_scope() == own.address.without_scope();
+    });
+    const auto rank = [&](std::size_t each) {
+        const bool near = std::ranges::any_of(cluster.nodes, [&](const auto& node) {
+            return !node.witness && node.addresses.at(each).same_network(own.address, own.prefix);
+        });
+        return std::pair{witness->addresses.at(each) != witness->addresses.at(link), !near};
+    };
+    return witness != cluster.nodes.end() &&
+           std::ranges::min(std::views::iota(0UZ, cluster.links.size()), {}, rank) != link;
+}
+
 }  // namespace
 
 Networks named_networks(std::span<const Machine> machines, std::string_view subnets) {
@@ -83,6 +102,11 @@ Networks cluster_networks(std::span<const Machine> machines,
     std::vector<Network> networks;
     const auto& own = machines.front().interfaces;
     for (std::size_t i = 0; i < cluster.links.size(); ++i) {
+        if (std::ranges::any_of(
+                machines | std::views::transform(&Machine::interfaces) | std::views::join,
+                [&](const HostInterface& one) { return only_repeats(one, cluster, i); })) {
+            continue;
+        }
         const totem::config::ResolvedLink& link = cluster.links[i];
         const auto local =
             std::ranges::find(own, link.local.without_scope(), &HostInterface::address);

@@ -16,7 +16,8 @@ using Networks = totem::Result<std::vector<Network>>;
 
 // `subnets` is "10.0.0.0/24,fd00::/64".
 [[nodiscard]] Networks named_networks(std::span<const Machine> machines, std::string_view subnets);
-// A machine that is not in the nodelist needs an address in the subnet of this one.
+// A machine that is not in the nodelist needs an address in the subnet of this one. Links that a
+// witness among the machines is not on are left out.
 [[nodiscard]] Networks cluster_networks(std::span<const Machine> machines,
                                         const totem::config::ResolvedConfig& cluster);
 // For each interface of this machine, the first subnet in which all have different addresses.

@@ -138,6 +138,7 @@ class Device(ClusterTest):
         said = " ".join(lab[1].run(harness.client("totemctl"), "explain", check=False).split())
         self.assertNotIn("override", said)
         self.assertIn("wrote without a majority of cfsd, and without the latest changes of node1", said)
+        self.assertIn("see 'A witness or a quorum device'", said)
 
     @harness.long_only
     def test_one_dies_while_the_switch_is_gone(self):

@@ -12,7 +12,7 @@ import harness
 import machines
 import pve2_client as pve2
 import timeline
-from api_lab import Client, wait_reply
+from api_lab import Client, install_package, wait_reply
 from harness import checks, wait_for
 from health_lab import expect_finding, wait_healthy
 from lab import ClusterTest
@@ -58,7 +58,7 @@ class Join(ClusterTest):
     def test_a_machine_on_one_of_two_links_becomes_the_witness(self):
         one, two, three = lab = proxmox_pair(self)
         refuses(three, "or join with -witness", "add", "node1", "-force")
-        refuses(three, "give -yes", "add", "node1", "-witness")
+        refuses(three, "root on all nodes.\nnothing was changed: give -yes", "add", "node1", "-witness")
         self.assertNotIn("ring 1", three.pvecm(*ADD))
         self.assertEqual(entry_of(one, "node3"), {"name": "node3", "nodeid": "3", "quorum_votes": "1", "witness": "yes",
                                                   "ring0_addr": "10.99.0.3", "ring1_addr": "10.99.0.3"})
@@ -85,6 +85,7 @@ class Join(ClusterTest):
         give_proxmox(four)
         refuses(four, "this machine has Proxmox VE", *ADD, "-force")
         refuses(three, "holds no guests", *ADD, "-keep-guests")
+        refuses(three, "has one vote", *ADD, "-votes", "2", "-force")
         one.in_mount("mkdir -p nodes/node3/lxc; echo >nodes/node3/lxc/100.conf")
         refuses(three, "has guests: 100", *ADD, "-force")
         one.in_mount("rm -r nodes/node3")
@@ -96,6 +97,9 @@ class Join(ClusterTest):
         two.totemd.stop()
         lab.wait_members([1], 60, quorate=False)
         refuses(three, "node2 is offline", *ADD, "-force")
+        one.cfsd.stop()
+        one.shell("mount -t tmpfs tmpfs /etc/pve; cp %s /etc/pve; touch /etc/pve/.members" % CONF)  # as pmxcfs has them
+        refuses(three, "the cluster runs pmxcfs", *ADD, "-force")
         self.assertEqual(three.attempt("test", "-e", JOURNAL, "-o", "-e", KEY)[0], 1)
 
     @harness.long_only
@@ -167,6 +171,38 @@ class Join(ClusterTest):
         three.pvecm(*ADD, "-force")
         assert_witness_works(lab)
 
+    @harness.long_only
+    def test_beside_release_0_13(self):
+        old = harness.released("427ce71")
+        one, two, three, four = lab = proxmox_pair(self, spare=2)
+
+        def restart_cfsd(directory, node=two):
+            node.cfsd.stop()
+            run_release(node, directory, "cfsd")
+            node.mount()
+            lab.wait_writable([1, node], 60)
+        restart_cfsd(old)
+        refuses(three, "cfsd on node2 is too old", *ADD, "-force")
+        restart_cfsd(harness.BIN)
+        run_release(one, old, "pvecm")
+        refuses(three, "Install the same release", *ADD, "-force")
+        refuses(three, "or join with -witness", "add", "node1", "-force")
+        run_release(one, harness.BIN, "pvecm")
+        run_release(three, old, "pvecm")
+        with open(os.path.join(harness.SOURCE, "tests", "data", "released", "unfinished-join-witness")) as file:
+            three.shell("mkdir -p " + os.path.dirname(JOURNAL))
+            three.write(JOURNAL, file.read())
+        refuses(three, "cannot read the progress", "add", "node1", "-force")
+        run_release(three, harness.BIN, "pvecm")
+        three.pvecm("add", "node1")
+        assert_witness_works(lab)
+        run_release(four, old, "pvecm")
+        refuses(four, "too old for that", "add", "node1", "-force", *four.links())
+        restart_cfsd(old)
+        expect_finding(one, "witness_shown")
+        restart_cfsd(old, three)
+        expect_finding(one, "witness_release")
+
 
 @harness.long_only
 class Commands(ClusterTest):
@@ -179,6 +215,18 @@ class Commands(ClusterTest):
         expect_finding(three, "network_cut")
         one.write("note", "through node2")
         lab.lab("link", "1", "up")
+        assert_witness_works(lab)
+
+    def test_preflight_and_a_second_join_after_it_has_left(self):
+        one, two, three = lab = with_witness(self)
+        for node, peers in (one, ("node2", "node3")), (three, ("node1", "node2")):
+            said = node.pvecm("preflight", *peers, check=False)  # a busy machine may warn of delays
+            self.assertRegex(said, r"(?s)Only the links that the witness is on.*10\.99\.0\.0/24")
+            self.assertNotRegex(said, r"blocked|10\.99\.1\.")
+        self.assertIn("10.99.1.0/24", one.pvecm("preflight", "node2", check=False))
+        one.write("nodes/node1/qemu-server/100.conf", "memory: 512")
+        three.pvecm("leave", "-yes")
+        three.pvecm(*ADD)
         assert_witness_works(lab)
 
     def test_links(self):
@@ -211,6 +259,7 @@ class Commands(ClusterTest):
         marked = edited(one, r"s/name: node2/&\n    witness: yes/")
         for words in ("check",), ("apply", "-force"), ("apply", "-offline"):
             refuses(one, "node2 cannot be a witness", "config", *words, marked)
+        refuses(one, "lacks its line 'witness: yes'", "config", "apply", edited(one, "/witness/d"))
         refuses(three, "needs files_follow_quorum", "config", "apply", edited(three, "/files_follow_quorum/d"))
         for node, token in (one, 3100), (three, 3200):
             node.pvecm("config", "apply", edited(node, r"/token:/d; s/secauth: on/&\n  token: %d/" % token))
@@ -225,6 +274,70 @@ class Commands(ClusterTest):
         three.stop("sshd")
         refuses(one, "node3", "rotate-key")
         self.assertEqual(one.read(KEY, check=False), key)
+
+    def test_sleep_and_expected(self):
+        one, two, three = lab = with_witness(self)
+        for asleep, typist in (two, three), (three, one):
+            self.assertNotIn("Could not ask", typist.pvecm("sleep", "node%d" % asleep, "-yes"))
+            asleep.power_off()
+            changes.assert_one_cluster(lab, set(ALL) - {asleep})
+            assert_hidden(one)
+            asleep.boot()
+            asleep.pvecm("wake", "-boot")
+        for node in one, two:
+            three.pvecm("sleep", "node%d" % node, "-yes")
+        self.assertIn("own_votes", entry_of(one, "node3"))
+        for node in one, two:
+            node.pvecm("wake")
+        assert_witness_works(lab)
+        lab.power_off(2, 3)
+        lab.wait_members([1], 60, quorate=False)
+        one.pvecm("expected", "1", "-yes")
+        lab.wait_writable([1], 60)
+        one.write("note", "alone")
+        lab.boot(2, 3)
+        assert_witness_works(lab)
+        self.assertEqual(three.read("note"), "alone")
+
+    def test_rename(self):
+        one, two, three = lab = with_witness(self)
+        for node, name in (three, "pi"), (two, "pve2"):
+            node.write("/etc/hostname", "node%d\n" % node)
+            node.pvecm("rename", name, "-yes")
+            node.power_off()
+            node.run("hostname", name)
+            node.boot()
+            changes.assert_one_cluster(lab, ALL)
+        self.assertEqual(entry_of(one, "pi")["witness"], "yes")
+        self.assertEqual(one.read("nodes/pi/pve-ssl.pem"), one.read("pve-root-ca.pem"))
+        assert_hidden(one, '"pi"', ("node1", "pve2"))
+
+    def test_a_third_node_joins_through_the_witness_and_nodes_are_removed(self):
+        one, two, three, four, five = lab = with_witness(self, spare=3)
+        refuses(five, "or join with -witness", "add", "node3", *five.links())
+        give_proxmox(four)
+        refuses(four, "10.99.0.4", "add", "node3", "-link0", "10.99.0.4", "-link1", "10.99.0.4")
+        four.pvecm("add", "node3", *four.links())
+        changes.assert_one_cluster(lab, [1, 2, 3, 4])
+        assert_hidden(four, nodes=("node1", "node2", "node4"))
+        expect_finding(one, "witness_even")
+        three.pvecm("delnode", "node4", "-purge")
+        three.pvecm("addnode", "node5", *five.links())
+        one.pvecm("delnode", "node5", "-purge")
+        assert_witness_works(lab)
+        one.pvecm("delnode", "node3", "-purge")
+        changes.assert_one_cluster(lab, [1, 2])
+        wait_healthy(lab, [1, 2])
+
+    def test_a_node_makes_the_cluster_id_if_the_witness_has_the_lowest_id(self):
+        lab = self.machines(3, networks=1)
+        lab[2].pvecm("create", "lab", "-start", "-nodeid", "2", *lab[2].links())
+        lab[3].pvecm("add", "node2", "-nodeid", "3")
+        lab[1].pvecm("add", "node2", "-witness", "-yes")
+        self.assertNotIn("cluster-id", lab[2].listing())
+        for node in 2, 3:
+            install_package(lab[node], "pve-cluster", "9.1.17")
+        wait_for("the cluster's id", lambda: "cluster-id" in lab[1].listing(), 60)
 
 
 if __name__ == "__main__":

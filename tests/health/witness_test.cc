@@ -46,6 +46,9 @@ TEST(Witness, OnlyAnOlderReleaseIsAWarningOfItsOwn) {
     EXPECT_EQ(warnings_of(facts), "witness_release 3");
     facts.replicas.back().release = "0.15.0";
     EXPECT_EQ(warnings_of(facts), "");
+    facts = with_witness();
+    facts.replicas.back().hides_witnesses = false;
+    EXPECT_EQ(warnings_of(facts), "witness_release 3");
 }
 
 TEST(Witness, ANodeThatDoesNotHideItIsAWarning) {
