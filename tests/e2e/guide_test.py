@@ -12,6 +12,7 @@ import booted_machines
 import harness
 import machines
 from harness import wait_for
+from health_lab import wait_healthy
 from lab import ClusterTest
 
 sys.path.append(os.path.join(harness.SOURCE, "tests", "docs"))
@@ -30,6 +31,8 @@ NAMED_FILES = {
 }
 # It needs a fourth machine, and has a case of its own.
 WITH_DEVICE = "Change a cluster that has a quorum device"
+# The same holds for this one.
+WITNESS = "Add a witness"
 # It ends with a node of another name, and has a case of its own too.
 RENAME = "Rename a node"
 
@@ -44,7 +47,7 @@ class Guide(ClusterTest):
         self.machines(3, networks=3)
         hooks = {name for name in dir(self) if name.startswith(("before_", "after_"))}
         for heading, text in shown.sections(shown.read(shown.GUIDE)).items():
-            if heading in (WITH_DEVICE, RENAME):
+            if heading in (WITH_DEVICE, WITNESS, RENAME):
                 continue
             before, after = (when + heading.lower().replace(" ", "_") for when in ("before_", "after_"))
             hooks -= {before, after}
@@ -77,6 +80,39 @@ class Guide(ClusterTest):
         play(grow, [1, 2, 4], "Quorate")
         lab[4].shell("systemctl stop cfsd totemd")
         play(shrink, [1, 2], "Quorate Qdevice")
+
+    def test_the_section_on_a_witness(self):
+        """The witnesses are on one of two links."""
+        one, two, three, four = lab = self.machines(4)
+        lab.install(nodes=[1, 2])
+        one.pvecm("create", "lab", "-start", "-transport", "knet", *one.links())
+        two.pvecm("add", one.address(), *two.links())
+        one.write("qemu-server/100.conf", "name: guest\n")
+        for node in three, four:
+            node.shell("ip address flush dev eth1; ip link set eth1 down")
+        self.before_install_the_package()
+        sections = shown.sections(shown.read(shown.GUIDE))
+        add, change_over, replace, remove = re.split(r"(?m)^### ", sections[WITNESS])
+
+        def play(texts, witness):
+            for step in shown.steps("".join(texts)):
+                follow(self, lab, step, renamed={})
+            for node in one, two, *witness:
+                wait_for("all replicas", lambda: len(node.status().get("synced", [])) == 2 + len(witness), 60)
+            self.assertRegex(two.succeed("pvecm", "status"),
+                             r"Total votes: +3\n.*\nFlags: +Quorate %s*\n" % ("" if witness else "Qdevice "))
+            self.assertEqual(list(json.loads(one.read(".members"))["nodelist"]), ["node1", "node2"])
+            for node in witness:
+                self.assertEqual(node.read("nodes/node1/qemu-server/100.conf"), "name: guest\n")
+            wait_healthy(lab, [1, 2, *witness])
+
+        play([add], [three])
+        self.wipe(3)
+        lab.wait_members([1, 2], 60)
+        play([replace], [four])
+        play([remove, sections["Add a quorum device"]], [])
+        play([add, change_over], [three])
+        self.assertFalse(any(node.runs("corosync-qdevice") for node in lab))
 
     def test_the_section_on_renaming(self):
         lab = self.machines(2)
@@ -171,9 +207,12 @@ class Guide(ClusterTest):
         self.wait_whole([1, 2])
         self.assertEqual(self.lab[2].shell("cat /etc/pve/hello"), "alone\n")
 
-    def reinstall(self, node):
+    def wipe(self, node):
         self.lab[node].shell("dpkg --purge corosync-qdevice quorate\n"
                              "rm -rf /etc/corosync /var/lib/{corosync,pve-cluster}")
+
+    def reinstall(self, node):
+        self.wipe(node)
         self.lab.install(nodes=[node])
 
     def before_replace_a_dead_node(self):
