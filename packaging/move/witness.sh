@@ -44,7 +44,7 @@ check_witnesses() {
     local node platform own
     own=${version##*+}_$(sed -n 's/^Architecture: //p' <<<"$control")
     for node in "${optional[@]}"; do
-        [[ " ${unreached[*]} " != *" $node "* ]] || leave_out "$node" PACKAGE.deb "root cannot log in to it"
+        [[ " ${unreached[*]} " != *" $node "* ]] || leave_out "$node" "${package_name:-PACKAGE.deb}" "root cannot log in to it"
     done
     for node in "${nodes[@]:1}"; do
         is_witness "$node" || continue
@@ -56,7 +56,7 @@ check_witnesses() {
         if [[ ${fact[$node.version]%+*} == "${version%+*}" ]]; then
             left_out[$node]="The witness $node has ${fact[$node.package]} ${fact[$node.version]}."
         else
-            leave_out "$node" "$(printf %q "${package}_${version%+*}+$platform.deb")" \
+            leave_out "$node" "$(printf %q "${package_name:-${package}_${version%+*}+$platform.deb}")" \
                 "it needs a package for ${platform/_/ on }, and this one is for ${own/_/ on }"
         fi
     done

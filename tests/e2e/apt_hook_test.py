@@ -30,7 +30,7 @@ class AptHook(unittest.TestCase):
         self.write("new/DEBIAN/control", f"Package: {package}\nVersion: 9\nArchitecture: all\n"
                                          "Maintainer: none\nDescription: a stand-in\n")
         self.write("new/" + has, "#!/bin/sh\n")
-        file = self.root / f"{package}_9_all.deb"
+        file = self.root / (f"{package}_9_all.deb" if package != "quorate" else "any name.deb")
         subprocess.run(["dpkg-deb", "--build", self.root / "new", file], check=True, capture_output=True)
         done = subprocess.run(["bash", self.root / "hook"], input=f"{file}\n", capture_output=True, text=True,
                               timeout=900)
@@ -61,13 +61,14 @@ class Upgrade(unittest.TestCase):
 
     write = AptHook.write
 
-    def upgrade(self, services, version=3, can_go=False, quorum=True, in_turn=False):
+    def upgrade(self, services, version=3, can_go=False, quorum=True, in_turn=False, witness=False):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.write("hook", (PACKAGING / "scripts/apt-hook").read_text())
         self.write("usr/share/quorate/functions", "runs() { true; }; dpkg-query() { echo 2; }")
         self.write("usr/share/quorate/move/node/way-back.sh", "")
         self.write("usr/share/quorate/move/node.sh", f""". '{PACKAGING}/move/node.sh'
-            state={self.root}; cmap() {{ echo 7; }}
+            state={self.root}
+            cmap() {{ [[ $1 == nodelist.node.7.witness ]] && echo {"yes" if witness else ""} || echo 7; }}
             service_facts() {{ printf '%s=yes\\n' {services}; }}; has_quorum() {{ {str(quorum).lower()}; }}
             timeout() {{ echo "asked $*"; {str(can_go).lower()}; }}""")
         if in_turn:
@@ -85,6 +86,11 @@ class Upgrade(unittest.TestCase):
                                  ("pacemaker", "Pacemaker runs."), ("lockspaces", "Unmount GFS2")):
             status, said = self.upgrade(services, can_go=services == "lockspaces")
             self.assertEqual((status, reason in said, "quorate-move install quorate" in said), (1, True, True), said)
+
+    def test_a_witness_is_held_back_for_the_ha_of_the_nodes(self):
+        self.assertEqual(self.upgrade("ha_resources", witness=True)[0], 1)
+        self.assertEqual(self.upgrade("ha_resources", witness=True, can_go=True), (0, ""))
+        self.assertEqual(self.upgrade("ha_disarmed ha_resources", witness=True), (0, ""))
 
     def test_otherwise_it_passes_in_silence(self):
         for services in "ha_runs", "ha_resources", "ha_disarmed ha_resources", "pacemaker ignores_quorum":
