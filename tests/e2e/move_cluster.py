@@ -33,16 +33,16 @@ def readme_commands(package: str = "quorate-totemd") -> list[str]:
     return [line.split("  #")[0].replace("quorate-totemd_", package + "_") for line in block.strip().splitlines()]
 
 
-def cluster_of_corosync(test, count, proxmox=(), quorum="", secauth=True, networks=1, device=False):
+def cluster_of_corosync(test, count, proxmox=(), quorum="", secauth=True, networks=1, device=False, spare=0):
     """Each Proxmox node has one guest that starts at boot."""
-    lab = test.machines(count + device, KNET, networks=networks, secauth=secauth, token=3000,
+    lab = test.machines(count + device, KNET, networks=networks, secauth=secauth, token=3000, spare=spare,
                         totem="config_version: 1", quorum=DEVICE % (count + 1) if device else quorum,
                         log_to=TO_STDERR.replace("log: no", "log: yes"))
     if device:
         start_qnetd(lab[count + 1])
     files = [*FILES, ("corosync.conf", lab.conf().encode())]
     files += [(GUEST % (node, 100 * node), b"onboot: 1\n") for node in proxmox]
-    for node in lab:
+    for node in lab.each(()):
         make_stock(node)
         lab.install("corosync", [node])
         node.write(machines.CONF, lab.conf())
@@ -53,7 +53,7 @@ def cluster_of_corosync(test, count, proxmox=(), quorum="", secauth=True, networ
             node.shell("systemctl enable --now corosync-qdevice")
         if node in proxmox:
             proxmox_packages.install(lab, node, VERSION, files)
-    lab.wait_members(lab, 30)
+    lab.wait_members(lab.each(()), 30)
     wait_for("all votes", lambda: re.search(r"Total votes: +%d" % (count + device),
                                             lab[1].tool("corosync-quorumtool", "-s")), 60)
     wait_pmxcfs(lab, proxmox, "yes")
@@ -72,9 +72,9 @@ def start_qnetd(machine):
 
 def proxmox_with_ha(test, count, **options):
     lab = cluster_of_corosync(test, count, range(1, count + 1), **options)
-    for node in lab:
+    for node in lab.each(()):
         proxmox_packages.install_services(lab, node)
-    assert_ha_runs(lab)
+    assert_ha_runs(lab, lab.each(()))
     return lab
 
 
