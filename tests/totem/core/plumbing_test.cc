@@ -17,8 +17,8 @@ namespace {
 TEST(ResultDeathTest, AWrongAccessIsAFailedCheck) {
     const Result<int> failed = std::unexpected{"no"};
     const Result<void> done;
-    EXPECT_EXIT(static_cast<void>(*failed), testing::KilledBySignal(SIGABRT), "");
-    EXPECT_EXIT(static_cast<void>(done.error()), testing::KilledBySignal(SIGABRT), "");
+    EXPECT_EXIT(static_cast<void>(*failed), ::testing::KilledBySignal(SIGABRT), "");
+    EXPECT_EXIT(static_cast<void>(done.error()), ::testing::KilledBySignal(SIGABRT), "");
 }
 
 TEST(Text, ArgumentsStayTextAndBytesAreNumbers) {
