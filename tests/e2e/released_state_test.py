@@ -16,7 +16,7 @@ WRITTEN = {**STORED, "replaced": "new\n", "created": "created\n",
 
 
 class ReleasedState(ClusterTest):
-    FIXTURE, VERSION, IN_THE_STALLED_SYNC = DATA + "/release_a1b94d6", 41, "replaced.tmp.76"
+    FIXTURE, VERSION, IN_THE_STALLED_SYNC = DATA + "/release_a1b94d6", 41, {"replaced.tmp.76": ""}
     WHOLE = {**WRITTEN, "stored.tmp.77": "unfinished\n"}
 
     def setUp(self):
@@ -52,11 +52,11 @@ class ReleasedState(ClusterTest):
     def test_a_power_cut_leaves_the_database(self):
         self.lab[1].run("rm", BACKLOG)
         self.assertEqual(self.opened(),
-                         {**STORED, "replaced": "old\n", "removed": "old\n", self.IN_THE_STALLED_SYNC: ""})
+                         {**STORED, "replaced": "old\n", "removed": "old\n", **self.IN_THE_STALLED_SYNC})
 
 
 class StateOf905b27dc(ReleasedState):
-    FIXTURE, VERSION, IN_THE_STALLED_SYNC = DATA + "/release_905b27dc", 40, "created"
+    FIXTURE, VERSION, IN_THE_STALLED_SYNC = DATA + "/release_905b27dc", 40, {"created": ""}
     WHOLE = WRITTEN
 
     def test_totemd_keeps_its_records(self):
@@ -97,6 +97,14 @@ class StateOf90a3821c(StateOf905b27dc):
 
 class StateOf7c5cba97(StateOf905b27dc):
     FIXTURE, VERSION = DATA + "/release_7c5cba97", 28
+
+
+class StateOf427ce714(StateOf905b27dc):
+    FIXTURE, VERSION, IN_THE_STALLED_SYNC = DATA + "/release_427ce714", 38, {}
+
+    def test_the_history_keeps_its_authors(self):
+        self.opened()
+        self.assertRegex(self.lab[1].pvecm("log", "stored"), r"stored@\d+  \(7 bytes\)  by root, mv")
 
 
 if __name__ == "__main__":
