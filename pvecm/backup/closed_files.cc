@@ -45,6 +45,14 @@ void close_returning_files(const Context& context, std::vector<SavedFile>& plan)
     }
 }
 
+std::vector<SavedFile> kept_closed(const Context& context, std::vector<SavedFile> saved) {
+    close_returning_files(context, saved);
+    for (SavedFile& each : saved) {
+        each.mode_unknown = false;
+    }
+    return saved;
+}
+
 std::vector<std::string> closed_since(const cfs::TreeView& backup, const cfs::TreeView& current,
                                       const RestoreScope& scope,
                                       const std::vector<SavedFile>& plan) {

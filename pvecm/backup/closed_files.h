@@ -14,6 +14,10 @@ namespace pvecm {
 // `mode_unknown`. Warns if the history cannot be read.
 void close_returning_files(const Context& context, std::vector<SavedFile>& plan);
 
+// The same for saved changes. Their directories were made on the other side, and keep their modes.
+[[nodiscard]] std::vector<SavedFile> kept_closed(const Context& context,
+                                                 std::vector<SavedFile> saved);
+
 // The paths that are open in `backup`, and closed after `plan` has been applied to `current`.
 [[nodiscard]] std::vector<std::string> closed_since(const cfs::TreeView& backup,
                                                     const cfs::TreeView& current,

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "cfs/core/tree/ha_status.h"
+#include "pvecm/backup/closed_files.h"
 #include "pvecm/commands/all.h"
 #include "pvecm/conflict/comparison.h"
 #include "pvecm/conflict/files_report.h"
@@ -308,8 +309,9 @@ bool restore_set(const Run& run, const Selection& selection, std::string& text, 
         }};
     json = {{"id", selection.set.id}, {"files", Json::array()}};
     bool complete = true;
-    auto saved = selection.files.begin();
-    for (const RestoreResult& each : restore_files(run.context, writer, selection.files, options)) {
+    const auto files = to != nullptr ? selection.files : kept_closed(run.context, selection.files);
+    auto saved = files.begin();
+    for (const RestoreResult& each : restore_files(run.context, writer, files, options)) {
         const std::string& path = writer.copies() ? saved->file.path : saved->current_path();
         ++saved;
         text += each.result + ": " + printable_path(writer.root() + path) +

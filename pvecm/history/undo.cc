@@ -73,7 +73,11 @@ Cfsd::Result<Reverted> undo_last(const FileHistory& history, FileWriter& writer,
                   ", and revert opens no file. To let www-data read it: chmod g+r " +
                   totem::shell_word(writer.root() + last.path)}};
     }
-    auto done = restore(writer, change->before, last.owner_only);
+    const auto closed = history.was_closed(last.path);  // also under a later name
+    if (!closed) {
+        return std::unexpected{closed.error()};
+    }
+    auto done = restore(writer, change->before, last.owner_only || *closed);
     if (done) {
         done->moved_from = known.other;
     }

@@ -294,12 +294,14 @@ class BothSidesWrote(ClusterTest):
         override(self.lab, [3])
         self.lab[3].write("secret", "of the loser")
         self.lab[3].run("chmod", "600", MOUNT + "/secret", MOUNT + "/both")
+        self.lab[3].in_mount("echo loser | tee same dir/removed new")
+        self.lab[1].in_mount("chmod 600 same; rm same; mv dir/removed moved; chmod 600 moved")
         self.lab[1].write("other", "of the winner")
         reunite(self.lab)
         self.lab.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
         self.lab[3].pvecm("conflict", "restore", "-force")
-        modes = self.lab[1].run("stat", "-c", "%a", MOUNT + "/secret", MOUNT + "/both")
-        self.assertEqual(modes.split(), ["600", "600"])
+        modes = self.lab[1].in_mount("stat -c %a secret both same dir/removed new")
+        self.assertEqual(modes.split(), ["600", "600", "600", "600", "640"])
 
     @harness.long_only
     def test_a_node_wrote_in_local_mode(self):

@@ -123,6 +123,12 @@ class Restore(ClusterTest):
         self.lab[1].pvecm("restore", "/run/open.db", "-yes")
         self.assertEqual((self.lab[1].read("first"), "first" in self.readable()), ("old\n", False))
 
+    def test_revert_keeps_a_file_closed_that_was_closed_under_another_name(self):
+        self.lab[1].in_mount("echo old >first")
+        self.lab[1].in_mount("sleep 2; mv first second; chmod 600 second; rm second")
+        self.assertRegex(self.lab[1].pvecm("revert", "first"), r"stays closed.*/etc/pve/first\n")
+        self.assertEqual((self.lab[1].read("first"), "first" in self.readable()), ("old\n", False))
+
     def test_a_closed_directory_that_was_removed_or_renamed_comes_back_closed(self):
         self.lab[1].in_mount("mkdir gone renamed sdn; echo old | tee gone/a renamed/a sdn/a")
         self.lab[1].pvecm("backup", "/run/open.db")
