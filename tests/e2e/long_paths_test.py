@@ -58,6 +58,8 @@ class LongPaths(ClusterTest):
         lab[1].in_mount("rm -r top")
         lab[1].pvecm("restore", "/run/backup", files.MOUNT + "/top/" + ("ä" * 125 + "/") * 16 + "f" * 75)
         lab[1].pvecm("restore", "/run/backup")
+        self.assertEqual(lab[1].in_mount("stat -c %a top"), "700\n")  # as any directory that was removed
+        lab[1].in_mount("chmod -R g+r top")
         self.assertEqual(lab[1].in_mount(listing), before)
         lab[1].pvecm("restore", "/run/empty", "-yes")
         self.assertNotIn("top", lab[1].listing())
