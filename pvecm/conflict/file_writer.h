@@ -33,6 +33,9 @@ class FileWriter {
     [[nodiscard]] const std::string& root() const { return root_; }
     [[nodiscard]] bool copies() const { return copies_; }
     [[nodiscard]] bool is_directory(const std::string& path) const;
+    // Whether a directory that chmod has closed lies above `from`, and not above `to`.
+    [[nodiscard]] bool leaves_closed_directory(const std::string& from,
+                                               const std::string& to) const;
 
     // These three make the missing directories above their target. In the mount, those that are
     // not Proxmox's are closed to the group, since they may have been closed before.
@@ -54,8 +57,6 @@ class FileWriter {
 
     [[nodiscard]] std::optional<mode_t> mode_of(const std::string& path) const;
     [[nodiscard]] bool is_closed(const std::string& path) const;
-    [[nodiscard]] bool leaves_closed_directory(const std::string& from,
-                                               const std::string& to) const;
     [[nodiscard]] Directory open_parent(const std::string& path) const;
     [[nodiscard]] Directory make_parent(const std::string& path);
 

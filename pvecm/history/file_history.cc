@@ -6,6 +6,7 @@
 #include <thread>
 #include <utility>
 
+#include "pvecm/conflict/file_writer.h"
 #include "pvecm/conflict/files_report.h"
 #include "totem/core/quoting.h"
 #include "totem/core/text.h"
@@ -195,7 +196,9 @@ FileHistory::Result<bool> FileHistory::was_closed(const std::string& path, unsig
         return std::unexpected{visited.error()};
     }
     if (!closed && !moved_to.empty() && moves != 0) {
-        return was_closed(moved_to, moves - 1);
+        const FileWriter mount(cfsd_->mount(), FileWriter::Target::kMount);
+        return mount.leaves_closed_directory(moved_to, path) ? true
+                                                             : was_closed(moved_to, moves - 1);
     }
     return closed ||
            (!certain.value_or(false) && std::ranges::any_of(others(), [&](const Other& other) {

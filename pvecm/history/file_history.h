@@ -53,7 +53,8 @@ class FileHistory {
     [[nodiscard]] Result<FileVersion> find_own(const std::string& path,
                                                std::optional<std::uint64_t> number) const;
     // Whether chmod had closed the file when it last existed. False if no history knows it. A file
-    // that was moved away is followed to its later names, up to `moves` times.
+    // that was moved away is followed to its later names, up to `moves` times, and counts as closed
+    // in a closed directory.
     [[nodiscard]] Result<bool> was_closed(const std::string& path, unsigned moves = 8) const;
     // From the history that has listed `version`.
     [[nodiscard]] Result<FileContent> read(const FileVersion& version) const;

@@ -136,7 +136,9 @@ class Restore(ClusterTest):
         said = self.lab[1].pvecm("restore", "/run/open.db", "-yes")
         self.assertEqual(self.readable(), {"user.cfg", "a note", "sdn/a"})
         self.lab[1].shell(re.search("closed to all but root.*: (chmod .*)", said)[1])
-        self.assertEqual(self.readable(), {"user.cfg", "a note", "sdn/a", "gone/a", "renamed/a"})
+        self.assertEqual(self.readable(), {"user.cfg", "a note", "sdn/a", "gone/a"})
+        self.lab[1].shell(re.search("stays closed.*: (chmod .*)", said)[1])
+        self.assertIn("renamed/a", self.readable())
 
     def test_a_file_that_revert_moves_out_of_a_closed_directory_stays_closed(self):
         self.lab[1].in_mount(
@@ -144,6 +146,16 @@ class Restore(ClusterTest):
         self.assertRegex(self.lab[1].pvecm("revert", "a"), r"stays closed.*/etc/pve/a\n")
         self.assertNotIn("closed", self.lab[1].pvecm("revert", "b"))
         self.assertEqual((self.lab[1].read("a"), self.readable()), ("x\n", {"user.cfg", "a note", "b"}))
+
+    def test_a_file_that_was_moved_into_a_closed_directory_comes_back_closed(self):
+        self.lab[1].in_mount("mkdir closed open; echo old | tee a b")
+        self.lab[1].pvecm("backup", "/run/open.db")
+        self.lab[1].in_mount("chmod 700 closed; mv a closed; mv b open; echo new >closed/a")
+        for words in ["revert", "a"], ["restore", "/run/open.db", "-yes"]:
+            self.lab[1].in_mount("rm -f a")
+            self.lab[1].pvecm(*words)
+            self.assertEqual((self.lab[1].read("a"), "a" in self.readable()), ("old\n", False), words)
+        self.assertIn("b", self.readable())
 
 
 class BesideHa(ClusterTest):
