@@ -63,11 +63,10 @@ void check_releases(const Facts& facts, const Nodes& witnesses, Findings& found)
         if (replica.release.empty()) {
             continue;
         }
-        if (contains(witnesses, replica.node)) {
-            if (std::ranges::any_of(facts.replicas, is_newer_node)) {
-                merge(found, {Cause::kWitnessRelease, {replica.node}});
-            }
-        } else if (!replica.hides_witnesses) {
+        const bool is_witness = contains(witnesses, replica.node);
+        if (is_witness && std::ranges::any_of(facts.replicas, is_newer_node)) {
+            merge(found, {Cause::kWitnessRelease, {replica.node}});
+        } else if (!is_witness && !replica.hides_witnesses) {
             merge(found, {Cause::kWitnessShown, {replica.node}, witnesses});
         }
     }
@@ -102,10 +101,11 @@ void add_notes(const Facts& facts, const Nodes& witnesses, Finding& finding) {
 
 void join_repeated_paths(Facts& facts) {
     for (const NodeId witness : facts.witnesses()) {
-        for (const NodeFacts& peer : facts.nodes) {
-            if (witness == facts.self || witness == peer.id) {
-                drop_repeated_paths(facts, peer.id, witness);
-            }
+        const auto is_peer = [&](const NodeFacts& node) {
+            return witness == facts.self || witness == node.id;
+        };
+        for (const NodeId peer : facts.where(is_peer)) {
+            drop_repeated_paths(facts, peer, witness);
         }
     }
 }

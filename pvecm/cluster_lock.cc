@@ -7,6 +7,7 @@
 #include <system_error>
 #include <thread>
 #include <unistd.h>
+#include <utility>
 #include <utime.h>
 
 #include "totem/host/durable_file.h"
@@ -43,7 +44,7 @@ class LockMarker {
     [[nodiscard]] totem::Result<void, int> set() const {
         if (!on_disk_.empty()) {
             // Without it, the lock expires.
-            static_cast<void>(totem::host::create_file(on_disk_, 0600, ""));
+            std::ignore = totem::host::create_file(on_disk_, 0600, "");
         }
         const totem::net::FileDescriptor file{
             ::open(in_memory_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};

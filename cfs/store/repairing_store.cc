@@ -310,7 +310,7 @@ void RepairingStore::check(bool scrub, const std::stop_token& stop) {
         this->scrub(lock, stop);
     }
     if (!retry_at_ || steady_clock::now() >= *retry_at_) {
-        static_cast<void>(repair_if_damaged());  // it reports a failure
+        std::ignore = repair_if_damaged();  // it reports a failure
     }
 }
 

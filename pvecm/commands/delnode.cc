@@ -160,6 +160,10 @@ void list_mentions_after_removal(Context& context, const totem::config::ClusterC
     }
 }
 
+std::string name_or(const totem::config::NodeConfig* node, const std::string& given) {
+    return node != nullptr && !node->name.empty() ? node->name : given;
+}
+
 Result<void> delete_node(Context& context, const Values& values) {
     const auto view = view_of_cluster(context);
     const auto file = view ? read_shared_config(context) : std::unexpected{view.error()};
@@ -169,14 +173,13 @@ Result<void> delete_node(Context& context, const Values& values) {
     const std::string& given = values.text("node");
     const auto* node = find_node(file->config, given);
     const std::uint32_t id = node != nullptr ? id_of(context.host, file->config, *node) : 0;
-    const std::string name = node != nullptr && !node->name.empty() ? node->name : given;
+    const std::string name = name_or(node, given);
     if (totem::NodeId{id} == view->self || name == local_node_name(context)) {
         return std::unexpected{
             "Cannot delete myself from cluster!\nUse 'pvecm leave', or run this on another node"};
     }
-    if (auto done =
-            node == nullptr ? check_not_listed_with_domain(file->config, name) : Result<void>{};
-        !done) {
+    auto done = node == nullptr ? check_not_listed_with_domain(file->config, name) : Result<void>{};
+    if (!done) {
         return done;
     }
     // What a node that left, or an interrupted run, may have left behind.
@@ -190,7 +193,8 @@ Result<void> delete_node(Context& context, const Values& values) {
         list_mentions(context, name, Listing::kReplication);
     }
     const bool is_off = node != nullptr && only_missing_node(*view, id);
-    if (auto done = is_off ? confirm_is_off(context, values, name) : Result<void>{}; !done) {
+    done = is_off ? confirm_is_off(context, values, name) : done;
+    if (!done) {
         return done;
     }
     if (!is_off && node != nullptr && !is_member(*view, id) &&
@@ -198,7 +202,7 @@ Result<void> delete_node(Context& context, const Values& values) {
         return std::unexpected{"nothing was changed"};
     }
     const bool purge = wants_directory_removed(context, values, name);
-    if (auto done = remove_node(context, {name, is_off, purge, given}); !done) {
+    if (done = remove_node(context, {name, is_off, purge, given}); !done) {
         return done;
     }
     if (keeps_device_paused(context, values)) {

@@ -5,6 +5,7 @@
 // interrupted change, which the next run finishes with the same key.
 #include <ostream>
 #include <sys/stat.h>
+#include <utility>
 
 #include "pvecm/change/node_sessions.h"
 #include "pvecm/change/report.h"
@@ -74,7 +75,7 @@ Result<void> spread_key(Context& context, NodeSessions& sessions, const std::str
     context.out << "Sending the new key to all nodes\n" << std::flush;
     auto done = key_step(sessions, "store", key);
     if (!done && !resumed) {
-        static_cast<void>(key_step(sessions, "clean"));  // a key that is left does no harm
+        std::ignore = key_step(sessions, "clean");  // a key that is left does no harm
         return std::unexpected{
             done.error() +
             "\nThe key was not changed. Repeat the command when that node can store it"};

@@ -1,6 +1,7 @@
 #include "pvecm/history/history_run.h"
 
 #include <filesystem>
+#include <utility>
 
 #include "cfs/core/tree/web_paths.h"
 
@@ -68,7 +69,7 @@ int Run::check_known(const std::string& path) const {
     }
     for (const FileHistory::Other& other : history.others()) {
         if (!known) {
-            static_cast<void>(history.on(other.node).visit(path, note));  // it may stop meanwhile
+            std::ignore = history.on(other.node).visit(path, note);  // it may stop meanwhile
         }
     }
     if (!known) {

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <ostream>
 #include <system_error>
+#include <utility>
 
 #include "pvecm/cfsd.h"
 #include "pvecm/change/device_repair.h"
@@ -83,14 +84,18 @@ LocalState Join::local_state() const {
     return {context_, key_path.empty() ? context_.key_path : key_path};
 }
 
-Result<void> Join::run() {
+Result<void> Join::prepare() {
     auto done = load_journal();
     if (done && options_.node.witness) {
         done = check_may_be_witness(context_, options_.node, options_.keep_guests);
     }
     done = !done || journal_.has("cluster") ? done : check_before_login();
     done = done ? log_in() : done;
-    done = done ? resume_or_begin() : done;
+    return done ? resume_or_begin() : done;
+}
+
+Result<void> Join::run() {
+    auto done = prepare();
     if (!done) {
         return done;
     }
@@ -108,7 +113,7 @@ Result<void> Join::run() {
     if (!complete && !journal_.has("guests_begun")) {
         return undo(complete.error(), copy_reason);
     }
-    static_cast<void>(member_->call("done"));  // the end of the session releases the locks too
+    std::ignore = member_->call("done");  // the end of the session releases the locks too
     const auto proxmox = Proxmox::of(context_);
     done = proxmox && joined ? proxmox->after_join(steps_) : Result<void>{};
     // While the journal exists, so that repeating the command finishes this too.
@@ -457,7 +462,7 @@ Result<void> Join::keep_guests() {
 
 Result<void> Join::undo(const std::string& why, const std::string& copy_reason) {
     context_.err << why << '\n';
-    static_cast<void>(member_->call("done"));
+    std::ignore = member_->call("done");
     Result<void> done;
     if (journal_.text("added") == "1") {
         // While the connection is lost, the local state stays, so that a later run can finish.

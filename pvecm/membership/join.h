@@ -54,6 +54,7 @@ class Join {
     [[nodiscard]] std::uint32_t node_id() const { return node_id_; }
 
   private:
+    Result<void> prepare();
     Result<void> load_journal();
     Result<void> save_journal();
     Result<void> check_before_login();

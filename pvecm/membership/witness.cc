@@ -230,6 +230,7 @@ std::vector<totem::config::Problem> witness_problems(const Context& context,
     }
     std::erase(lines, "");
     std::vector<totem::config::Problem> problems;
+    problems.reserve(lines.size());
     for (std::string& line : lines) {
         problems.push_back({totem::config::Stage::kTotem, file_name, 0, std::move(line)});
     }

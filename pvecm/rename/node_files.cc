@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <system_error>
+#include <utility>
 
 #include "pvecm/conflict/file_writer.h"
 #include "pvecm/guests/guest.h"
@@ -61,7 +62,7 @@ Result<void> merge_into(FileWriter& tree, const std::string& from, const std::st
         }
     }
     // Proxmox's running services may write there again. The caller looks for what matters.
-    static_cast<void>(tree.remove(from));
+    std::ignore = tree.remove(from);
     return {};
 }
 

@@ -123,19 +123,23 @@ Result<void> SleepChange::run(std::ostream& progress, Review review) {
         // An earlier attempt may have lost quorum before it could release its locks.
         ClusterLock::free_abandoned(change_lock(context_));
         ClusterLock::free_abandoned(config_lock(context_));
-        if (!step || !step->write) {
-            return step ? Result<void>{} : std::unexpected{unfinished(step.error())};
+        if (!step) {
+            return std::unexpected{unfinished(step.error())};
+        }
+        if (!step->write) {
+            return {};
         }
         // Only a command that writes takes the lock. It must then read the file again.
         const bool held = lock.has_value();
-        if (auto done = held ? lock->renew_lock() : lock.emplace(context_, "sleep").locked();
-            !done) {
+        auto done = held ? lock->renew_lock() : lock.emplace(context_, "sleep").locked();
+        if (!done) {
             return std::unexpected{unfinished(done.error())};
         }
         if (!held) {
             continue;
         }
-        if (auto done = review ? std::exchange(review, {})(step->state) : Result<void>{}; !done) {
+        done = review ? std::exchange(review, {})(step->state) : done;
+        if (!done) {
             return done;
         }
         edit_sleep_keys(step->state, *step->write);

@@ -11,6 +11,7 @@
 #include <sys/un.h>
 #include <system_error>
 #include <unistd.h>
+#include <utility>
 
 #include <systemd/sd-daemon.h>
 
@@ -185,7 +186,7 @@ totem::Result<void> SystemDaemons::start(Daemon daemon) {
     }
     // Clears the unit's start rate limit, which repeated joins can reach. It fails if the unit is
     // not loaded, and then there is nothing to clear.
-    static_cast<void>(systemctl("reset-failed", names));
+    std::ignore = systemctl("reset-failed", names);
     return systemctl("start", names);
 }
 
@@ -194,7 +195,7 @@ totem::Result<void> SystemDaemons::stop(Daemon daemon) {
     auto done = sd_booted() > 0 ? systemctl("stop", names) : totem::Result<void>{};
     // corosync-qdevice fails once its device has left the file. That is no fault to be shown.
     if (daemon == Daemon::kQdevice && sd_booted() > 0) {
-        static_cast<void>(systemctl("reset-failed", names));
+        std::ignore = systemctl("reset-failed", names);
     }
     // It may have been started by hand, as `pmxcfs -l` is.
     const auto pid = pid_of(names);

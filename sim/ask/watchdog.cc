@@ -116,6 +116,7 @@ void WatchdogReport::compare_seeds(const std::vector<WatchdogReport>& runs,
     }
     if (seeds.size() > 1) {
         std::vector<std::string> text;
+        text.reserve(seeds.size());
         for (const auto& [nodes, count] : seeds) {
             text.emplace_back((nodes.empty() ? "no node" : runs.front().cluster_.describe(nodes)) +
                               " with " + counted(count, "seed"));

@@ -6,8 +6,9 @@
 namespace cfs::testing::other_releases {
 
 // How a Hello of kind 1 begins: format, kind, view, round, and claims that announce format 8.
-const std::vector<std::byte> kHelloOfKind1 =
-    bytes_of(std::string("\7\1\0\0viewname\0\0\0\0\0\10SMIALC", 24));
+std::vector<std::byte> hello_of_kind_1() {
+    return bytes_of(std::string("\7\1\0\0viewname\0\0\0\0\0\10SMIALC", 24));
+}
 
 void restart_as_older(Site& site, std::uint32_t id) {
     site.options.older = {id};
@@ -57,7 +58,7 @@ TEST(OlderRelease, IsKnownByAHelloInFormat7Alone) {
     Site site;
     site.node(3).paused = true;
     site.cut({{1, 2, 3}});
-    say(site, 3, kHelloOfKind1);
+    say(site, 3, hello_of_kind_1());
     site.run(1ms);
     EXPECT_TRUE(site.told(1, Notice::Kind::kOlderRelease));
 }
@@ -69,7 +70,7 @@ TEST(OlderRelease, OnCorosyncIsKnownByItsWrappedHello) {
     site.restart(3);
     const auto wrapped = encode(Message{Hello{}});
     say(site, 3, encode(Message{Operate{EpochName{}, {wrapped}}}));
-    say(site, 3, kHelloOfKind1);
+    say(site, 3, hello_of_kind_1());
     site.run(2s);
     site.cut({{1, 2, 3}});
     EXPECT_EQ(site.status(1).obstacle, Obstacle::kOlder);

@@ -158,11 +158,11 @@ corosync-cmapctl() {
 }
 
 corosync-cpgtool() { [[ -e $lab_own/alone ]] || ! compgen -G '/lab/node?/units/cfsd' >/dev/null || echo quorate_cfs_quorum; }
-stat() { if lab_runs pve-cluster && corosync-quorumtool >/dev/null; then echo lrwxr-xr-x; else echo lr-xr-xr-x; fi; }
+stat() { if lab_runs pve-cluster && corosync-quorumtool -s >/dev/null; then echo lrwxr-xr-x; else echo lr-xr-xr-x; fi; }
 cfsd() { lab_act cfsd "$@"; }
 
 pvecm() {
-    [[ $1 != wait-quorum ]] || { [[ ! -e /lab/read-only ]] && corosync-quorumtool; return; }
+    [[ $1 != wait-quorum ]] || { [[ ! -e /lab/read-only ]] && corosync-quorumtool -s; return; }
     [[ $1 != conflict ]] || { [[ ! -e /lab/saved ]] || cat /lab/saved; return; }
     lab_act pvecm "$@" || return
     case $1 in

@@ -32,72 +32,69 @@ struct Room {
     bool core = false;
 };
 
-const std::vector<Room>& rooms() {
-    static const std::vector<Room> kRooms{
-        {"totem/core", {}, true},
-        {"totem/config", {"totem/core", "totem/knet"}, true},
-        {"reconfig/change", {"totem/core", "votequorum/core"}, true},
-        {"reconfig/edit", {"totem/config", "reconfig/change"}, true},
-        {"totem/knet", {"totem/core"}, true},
-        {"totem/link", {"totem/core", "totem/knet"}, true},
-        {"reconfig/rejoin", {"totem/core", "totem/config", "totem/group", "votequorum/core"}, true},
-        {"totem/group", {"totem/core", "totem/link"}, true},
-        {"health", {"totem/core", "totem/link", "totem/group"}, true},
-        {"votequorum/core", {"totem/core", "totem/group"}, true},
-        {"totem/client", {"totem/core", "totem/group", "totem/api"}, true},
-        {"totem/api", {"totem/core", "totem/link", "totem/group"}, true},
-        {"votequorum/api", {"totem/core", "totem/group", "votequorum/core", "totem/api"}, true},
-        {"totem/host",
-         {"totem/config", "totem/core/quoting.h", "totem/core/result.h",
-          "totem/net/file_descriptor.h"}},
-        {"totem/process", {"totem/core", "totem/config", "totem/net/file_descriptor.h"}},
-        {"cfs/core", {"totem/core", "totem/client"}, true},
-        {"cfs/core/config", {"totem/core", "totem/config", "cfs/core"}, true},
-        {"cfs/store",
-         {"totem/core", "cfs/core", "totem/net/file_descriptor.h", "totem/host/durable_file.h"}},
-        {"cfs/backup", {"totem/core", "cfs/core", "cfs/store", "totem/host/durable_file.h"}},
-        {"cfs/history", {"totem/core", "cfs/core", "cfs/store"}},
-        {"cfs/fuse", {"totem/core", "cfs/core"}},
-        {"cfs/api", {"totem/core", "totem/ipc", "cfs/core"}},
-        {"cfs/daemon",
-         {"totem/core", "totem/config", "totem/host", "totem/process", "totem/client", "totem/ipc",
-          "totem/net", "cfs/core", "cfs/store", "cfs/fuse", "cfs/api", "cfs/control", "cfs/backup",
-          "cfs/history", "cfs/core/config", "health"}},
-        {"cfs/control", {"totem/core", "health", "totem/net/file_descriptor.h"}},
-        {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/host"}},
-        {"totem/net",
-         {"totem/core", "totem/config/address.h", "totem/knet", "totem/host/route.h",
-          "totem/host/thread_shortage.h"}},
-        {"totemd",
-         {"totem/core", "totem/link", "totem/group", "totem/config", "totem/host", "totem/process",
-          "totem/net", "totem/knet", "totem/ipc", "totem/api", "totem/client", "votequorum/core",
-          "votequorum/api", "reconfig/rejoin", "health"}},
-        {"totemctl/engine", {"totem/core", "totem/host"}},
-        {"totemctl/health",
-         {"totem/core", "totem/config", "health", "totem/host", "totem/process", "totemctl/engine",
-          "cfs/control", "cfs/core", "reconfig/change"}},
-        {"totemctl/notify",
-         {"totem/core", "totem/host", "totem/process", "health", "cfs/control", "totemctl/health",
-          "totem/net/file_descriptor.h"}},
-        {"totemctl",
-         {"totem/core", "totem/net", "totem/host", "totemctl/engine", "totemctl/health",
-          "totemctl/notify"}},
-        {"pvecm",
-         {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
-          "totemctl/engine", "cfs/backup", "cfs/core", "health", "reconfig/change", "reconfig/edit",
-          "totemctl/health", "totemctl/notify"}},
-        // The simulator runs cores only; it borrows one shell, for its sealed profile.
-        {"sim",
-         {"totem/core", "totem/link", "totem/group", "totem/client", "totem/config", "totem/api",
-          "totem/net", "totem/knet", "votequorum/core", "votequorum/api", "cfs/core",
-          "cfs/core/config", "reconfig/change", "reconfig/edit", "reconfig/rejoin", "health"}},
-    };
-    return kRooms;
-}
+const std::vector<Room> kRooms{
+    {"totem/core", {}, true},
+    {"totem/config", {"totem/core", "totem/knet"}, true},
+    {"reconfig/change", {"totem/core", "votequorum/core"}, true},
+    {"reconfig/edit", {"totem/config", "reconfig/change"}, true},
+    {"totem/knet", {"totem/core"}, true},
+    {"totem/link", {"totem/core", "totem/knet"}, true},
+    {"reconfig/rejoin", {"totem/core", "totem/config", "totem/group", "votequorum/core"}, true},
+    {"totem/group", {"totem/core", "totem/link"}, true},
+    {"health", {"totem/core", "totem/link", "totem/group"}, true},
+    {"votequorum/core", {"totem/core", "totem/group"}, true},
+    {"totem/client", {"totem/core", "totem/group", "totem/api"}, true},
+    {"totem/api", {"totem/core", "totem/link", "totem/group"}, true},
+    {"votequorum/api", {"totem/core", "totem/group", "votequorum/core", "totem/api"}, true},
+    {"totem/host",
+     {"totem/config", "totem/core/quoting.h", "totem/core/result.h",
+      "totem/net/file_descriptor.h"}},
+    {"totem/process", {"totem/core", "totem/config", "totem/net/file_descriptor.h"}},
+    {"cfs/core", {"totem/core", "totem/client"}, true},
+    {"cfs/core/config", {"totem/core", "totem/config", "cfs/core"}, true},
+    {"cfs/store",
+     {"totem/core", "cfs/core", "totem/net/file_descriptor.h", "totem/host/durable_file.h"}},
+    {"cfs/backup", {"totem/core", "cfs/core", "cfs/store", "totem/host/durable_file.h"}},
+    {"cfs/history", {"totem/core", "cfs/core", "cfs/store"}},
+    {"cfs/fuse", {"totem/core", "cfs/core"}},
+    {"cfs/api", {"totem/core", "totem/ipc", "cfs/core"}},
+    {"cfs/daemon",
+     {"totem/core", "totem/config", "totem/host", "totem/process", "totem/client", "totem/ipc",
+      "totem/net", "cfs/core", "cfs/store", "cfs/fuse", "cfs/api", "cfs/control", "cfs/backup",
+      "cfs/history", "cfs/core/config", "health"}},
+    {"cfs/control", {"totem/core", "health", "totem/net/file_descriptor.h"}},
+    {"totem/ipc", {"totem/core", "totem/group", "totem/client", "totem/host"}},
+    {"totem/net",
+     {"totem/core", "totem/config/address.h", "totem/knet", "totem/host/route.h",
+      "totem/host/thread_shortage.h"}},
+    {"totemd",
+     {"totem/core", "totem/link", "totem/group", "totem/config", "totem/host", "totem/process",
+      "totem/net", "totem/knet", "totem/ipc", "totem/api", "totem/client", "votequorum/core",
+      "votequorum/api", "reconfig/rejoin", "health"}},
+    {"totemctl/engine", {"totem/core", "totem/host"}},
+    {"totemctl/health",
+     {"totem/core", "totem/config", "health", "totem/host", "totem/process", "totemctl/engine",
+      "cfs/control", "cfs/core", "reconfig/change"}},
+    {"totemctl/notify",
+     {"totem/core", "totem/host", "totem/process", "health", "cfs/control", "totemctl/health",
+      "totem/net/file_descriptor.h"}},
+    {"totemctl",
+     {"totem/core", "totem/net", "totem/host", "totemctl/engine", "totemctl/health",
+      "totemctl/notify"}},
+    {"pvecm",
+     {"cfs/control", "totem/core", "totem/config", "totem/host", "totem/net", "totem/process",
+      "totemctl/engine", "cfs/backup", "cfs/core", "health", "reconfig/change", "reconfig/edit",
+      "totemctl/health", "totemctl/notify"}},
+    // The simulator runs cores only; it borrows one shell, for its sealed profile.
+    {"sim",
+     {"totem/core", "totem/link", "totem/group", "totem/client", "totem/config", "totem/api",
+      "totem/net", "totem/knet", "votequorum/core", "votequorum/api", "cfs/core", "cfs/core/config",
+      "reconfig/change", "reconfig/edit", "reconfig/rejoin", "health"}},
+};
 
 const Room* room_of(const std::string& path) {
     const Room* best = nullptr;
-    for (const Room& room : rooms()) {
+    for (const Room& room : kRooms) {
         if (path.rfind(room.folder + "/", 0) == 0 &&
             (best == nullptr || room.folder.size() > best->folder.size())) {
             best = &room;
@@ -159,7 +156,7 @@ std::string code_of(const std::string& line) {
 TEST(Tidy, NoTwoTopLevelFoldersIncludeEachOther) {
     const auto top = [](const std::string& folder) { return folder.substr(0, folder.find('/')); };
     std::set<std::pair<std::string, std::string>> includes;
-    for (const Room& room : rooms()) {
+    for (const Room& room : kRooms) {
         for (const std::string& other : room.may_include) {
             includes.emplace(top(room.folder), top(other));
         }

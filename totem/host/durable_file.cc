@@ -10,6 +10,7 @@
 #include <system_error>
 #include <thread>
 #include <unistd.h>
+#include <utility>
 
 #include "totem/host/thread_shortage.h"
 #include "totem/net/file_descriptor.h"
@@ -156,7 +157,7 @@ Result<void> remove_durably(const std::string& path) {
 
 void remove_file(const std::string& path) noexcept {
     ::unlink(path.c_str());
-    static_cast<void>(sync_directory_of(path));
+    std::ignore = sync_directory_of(path);
 }
 
 }  // namespace totem::host

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <ostream>
+#include <utility>
 
 #include "cfs/backup/pmxcfs_reader.h"
 #include "cfs/backup/pmxcfs_writer.h"
@@ -106,7 +107,7 @@ void store_backlog(Store& store, const CommandLine& line, Takeover& result) {
     }
     const auto opened = file.open(store, line.backup_directory());
     if (opened && opened->replay.file == Replay::File::kFits) {
-        static_cast<void>(file.flush(opened->replay, store));
+        std::ignore = file.flush(opened->replay, store);
     } else if (opened && opened->replay.file == Replay::File::kUnreadable) {
         result.warnings.push_back(opened->warning);
     }

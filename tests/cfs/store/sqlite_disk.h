@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -37,7 +38,7 @@ class Directory {
 class SqliteDisk final : public Disk {
   public:
     SqliteDisk() : recorder_((fs::create_directory(data()), data())) {
-        static_cast<void>(open());  // makes the database
+        std::ignore = open();  // makes the database
         recorder_.settle();
     }
     explicit SqliteDisk(const Recorder::Contents& contents)

@@ -20,7 +20,7 @@ void run(Bytes input) {
     for (const Bytes bytes : {input, Bytes(file)}) {
         const Replay replay = replay_backlog({}, bytes, 0);
         TOTEM_CHECK(replay.file == Replay::File::kFits || replay.content.image.entries.empty());
-        static_cast<void>(load(replay.content.image));
+        std::ignore = load(replay.content.image);
     }
 }
 
