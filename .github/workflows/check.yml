@@ -68,6 +68,7 @@ jobs:
       - uses: ./.github/actions/toolchain
       - run: ./check --only searches
       - run: ./check --only long-searches
+      - run: ./check --only sanitizers
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

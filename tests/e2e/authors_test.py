@@ -303,6 +303,7 @@ class ThreeNodes(AuthorsTest):
         self.lab[node].mount()
         self.lab.wait_status([1, 2, 3], writable=True, synced=[1, 2, 3])
 
+    @harness.long_only
     def test_beside_the_last_release_and_back(self):
         released = harness.released()
         lab = self.cluster(3, UDPU)
