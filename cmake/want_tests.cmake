@@ -17,6 +17,7 @@ if(wanted STREQUAL "AUTO")
     set(necessity QUIET)
 endif()
 find_package(GTest ${necessity})
+set(Python3_ROOT_DIR /usr)  # the one that packaging/need installs, though another may come first on PATH
 find_package(Python3 ${necessity} COMPONENTS Interpreter)
 # Without one of these two, only the tests that link it are skipped.
 find_package(rapidcheck ${necessity})
