@@ -66,7 +66,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: ./.github/actions/toolchain
-      - run: ./check --only searches
+      - run: ./check --only unit
       - run: ./check --only long-searches
       - run: ./check --only sanitizers
       - uses: actions/upload-artifact@v4
