@@ -242,7 +242,7 @@ class KnetWithDevice(Rounds):
         for node in self.nodes:
             wait_for("the device's vote on node %d" % node, lambda: "Total votes:      3" in self.lab[node].tool(
                 "corosync-quorumtool", "-s"), DEADLINE)
-        self.wait_whole()
+        super().wait_whole()
 
     def machines_beside(self, node):
         return [*self.others(node), ARBITER]
