@@ -51,9 +51,9 @@ void StoreThread::reload() {
     });
 }
 
-void StoreThread::set_wait(std::optional<totem::Duration> wait) {
+void StoreThread::set_wait(std::optional<totem::Duration> wait, bool syncs_truncations) {
     const std::lock_guard lock(mutex_);
-    backlog_.set_wait(stopping_ ? std::nullopt : wait);
+    backlog_.set_wait(stopping_ ? std::nullopt : wait, syncs_truncations);
 }
 
 std::optional<Instant> StoreThread::wake() { return pump(std::unique_lock(mutex_)); }

@@ -39,7 +39,7 @@ class StoreThread {
     void commit(Batch batch);
     void reload();
     // See Backlog::set_wait().
-    void set_wait(std::optional<totem::Duration> wait);
+    void set_wait(std::optional<totem::Duration> wait, bool syncs_truncations);
     // Does what is due, and returns when to call it again.
     [[nodiscard]] std::optional<Instant> wake();
     [[nodiscard]] DiskLag lag();

@@ -260,9 +260,10 @@ void CfsProgram::perform(const GroupWhere& at, Doors& doors) {
         answer(at.where, each);
     }
     const FileLoad& files = options_->files;
+    const cfs::Status& status = member_->replica().status();
     store_.backlog().set_wait(
-        cfs::disk_wait(cfs::configured_disk_wait(files.follows_quorum, files.disk_wait),
-                       member_->replica().status()));
+        cfs::disk_wait(cfs::configured_disk_wait(files.follows_quorum, files.disk_wait), status),
+        status.syncs_truncations);
     if (effects.commit) {
         vote_changes_ = 0;
         store_.add(at.where.at, std::move(*effects.commit));

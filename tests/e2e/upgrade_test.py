@@ -104,6 +104,16 @@ class RollingUpgradeOfBothDaemons(UpgradeTest):
             self.finish_writers(writers)
         self.assert_nothing_saved()
 
+    def test_the_release_overwrites_quickly_beside_upgraded_nodes(self):
+        """It waits until the disks have the emptied file. If they held that back, each round would take a second."""
+        self.old_cluster(harness.released(), quorum="files_follow_quorum: yes")
+        for node in 2, 3:
+            self.replace(node, harness.BIN, harness.BIN)
+        began = harness.now()
+        self.lab[1].in_mount("for round in $(seq 30); do echo $round >notes; done")
+        self.assertLess(harness.now() - began, 15)
+        self.assertEqual([node.read("notes") for node in self.lab], ["30\n"] * 3)
+
     def test_back_to_corosync_under_writes_while_the_first_link_dies(self):
         self.old_cluster(harness.BIN, transport="knet", networks=2, token=None)
         for node in NODES:

@@ -88,7 +88,9 @@ void Backlog::merge_last() {
 }
 
 // With a longer wait, the administrator has asked that nothing be answered from memory so soon.
-bool Backlog::awaits_refills() const { return wait_ && *wait_ < kRefillWait && !failing_; }
+bool Backlog::awaits_refills() const {
+    return wait_ && *wait_ < kRefillWait && !failing_ && !syncs_truncations_;
+}
 
 // Of the next commit. An open batch that is still there could not go into the file.
 totem::Instant Backlog::held_until() const {

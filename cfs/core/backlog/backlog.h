@@ -66,7 +66,11 @@ class Backlog {
             std::size_t bytes_max = kBacklogBytesMax);
 
     // Absent, as at first: nothing is reported early.
-    void set_wait(std::optional<totem::Duration> wait) { wait_ = wait; }
+    // `syncs_truncations`, as in Status: no emptied file is kept from the disk.
+    void set_wait(std::optional<totem::Duration> wait, bool syncs_truncations = false) {
+        wait_ = wait;
+        syncs_truncations_ = syncs_truncations;
+    }
     // The previous batch must have been reported.
     void add(Instant now, Batch batch);
     void committed(Instant now, Result result);
@@ -116,6 +120,7 @@ class Backlog {
 
     std::size_t bytes_max_;
     std::optional<totem::Duration> wait_;
+    bool syncs_truncations_ = false;
     std::optional<Open> open_;
     std::deque<Reported> reported_;  // all of these are in the file
     std::uint64_t synced_ = 0;       // the serial to tell the replica of; 0: none

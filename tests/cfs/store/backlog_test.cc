@@ -257,6 +257,17 @@ TEST_F(Overwriting, AFullRunOrAStopHoldsNothingBack) {
     EXPECT_TRUE(disk_has_all());
 }
 
+TEST_F(Overwriting, NothingIsHeldBackWhileAMemberSyncsTruncations) {
+    empty("a");
+    ASSERT_FALSE(committing);
+    backlog->set_wait(kDiskWaitDefault, true);
+    pass({});
+    sync();
+    EXPECT_TRUE(disk_has_all());
+    empty("b");
+    EXPECT_TRUE(!report && committing);
+}
+
 TEST_F(Overwriting, WithALongWaitATruncationWaitsForTheDisk) {
     backlog->set_wait(std::chrono::hours(24));
     empty("a");
