@@ -158,7 +158,8 @@ int run_expected(Context& context, const Values& values) {
     if (missing.empty() || votes >= view.sums.highest_expected) {
         return set(context, view, votes);
     }
-    context.err << "Missing: " << to_string(missing) << '\n';
+    // One write, since ssh may put the question from stdout between two.
+    context.err << totem::text("Missing: {}\n", to_string(missing));
     if (std::ranges::any_of(missing, [](const auto& node) { return node.own_votes.has_value(); })) {
         context.err << "The keeper is among them. Its files can replace these when it returns, so "
                        "run 'pvecm explain' here before you start it.\n";

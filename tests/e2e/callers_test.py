@@ -24,7 +24,8 @@ ANSIBLE = ("LC_ALL=C.UTF-8 PYTHONPATH={0}/usr/lib/python3/dist-packages /usr/bin
            "-i $HOSTNAME, -e ansible_python_interpreter=/usr/bin/python3 ").format(UNPACKED)
 PASSWORD = "made up"
 ANSWERS = "printf '%s\\nyes\\n' | " % PASSWORD
-PROMPT = re.compile(rb"(\(yes/no\S* |password.*: )\Z")
+# Without a terminal, ssh does not keep the order of stdout and stderr, so earlier text can follow a question.
+PROMPT = re.compile(rb"\(yes/no\S* |password.*: \Z")
 
 
 class Way(NamedTuple):
@@ -97,14 +98,15 @@ class CallersTest(ClusterTest):
                                          "SHELL=/bin/sh", "bash", "-c", way.command, stdin=subprocess.PIPE)
         answers = list(row.typed if way.user else ())
         place = "%spvecm %s, run by: %s\n" % (before, row.command, way.command)
-        said = b""
+        said, answered = b"", 0
         with child.stdin:
             while True:
                 self.assertTrue(select.select([child.stdout], [], [], 90)[0], "it waits: %s%s" % (place, said))
                 if not (more := os.read(child.stdout.fileno(), 65536)):
                     break
                 said += more
-                if answers and PROMPT.search(said):
+                if answers and PROMPT.search(said, answered):
+                    answered = len(said)
                     print(answers.pop(0), file=child.stdin, flush=True)
         self.assertIn("status=%d." % row.status, said.decode(), place)
         self.assertRegex(said.decode(), "(?s)" + row.output, place)
