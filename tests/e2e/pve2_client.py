@@ -69,6 +69,8 @@ def next_part(index: int) -> Request:
 
 def split_part(data: bytes) -> Tuple[int, int, bytes]:
     """The flags, the index and the data in a reply to in_parts()."""
+    if not data:
+        raise OSError(errno.EPROTO, "the reply is no part")
     flags, index = struct.unpack_from("<I4xI4x", data)
     return flags, index, data[16:]
 
@@ -123,6 +125,8 @@ class Connection:
         if size < 0:
             raise OSError(-size, "no reply")
         answered, claimed, error = struct.unpack_from("<i4xi4xi4x", self.buffer)
+        if answered & ACCEPTS_PARTS:
+            raise OSError(errno.EPROTO, "the server takes the bit for parts as a part of the id")
         assert (answered, claimed) == (number & ~ACCEPTS_PARTS, size) and error <= 0, (answered, claimed, error)
         return -error, ctypes.string_at(ctypes.addressof(self.buffer) + 24, size - 24)
 

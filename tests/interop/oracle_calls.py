@@ -201,8 +201,6 @@ def parts(*steps):
             return attempt(answer, connection, pve2.get_config(step[1:]))
         error, data = connection.ask(
             pve2.next_part(int(step)) if step.startswith("+") else pve2.in_parts(pve2.get_config(step)))
-        if error and not data:  # from a server that does not know such requests
-            return errno.errorcode[error]
         flags, index, data = pve2.split_part(data)
         return "%s %d %d %s" % (errno.errorcode.get(error, "ok"), flags, index, brief(data))
     with contextlib.closing(pve2.Connection()) as connection:
