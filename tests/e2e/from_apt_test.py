@@ -108,7 +108,7 @@ class FromApt(ClusterTest):
         self.assertLess(max(gaps, default=0), MARGIN_S)
 
     def test_a_machine_without_a_compiler_installs_and_upgrades_only_what_was_signed(self):
-        lab = self.machines(2, 1, offline="wget")
+        lab = self.machines(2, networks=1, offline="wget")
         make_stock(lab[2])
         lab.install("wget", [2])
         first = self.publish()
